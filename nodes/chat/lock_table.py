@@ -26,7 +26,7 @@ W = TypeVar("W", bound=Hashable)
 class _LockOwner(NamedTuple):
     """The principal and transaction that request a lock. A retried request gets the same lock."""
 
-    who: Principal
+    principal: Principal
     transaction_id: str
 
 
@@ -37,7 +37,7 @@ class _LockRequest(NamedTuple, Generic[W]):
 
 
 class _Lease(NamedTuple):
-    writer: _LockOwner
+    owner: _LockOwner
     number: int
     until_us: int
 
@@ -82,7 +82,7 @@ class LockTable(Generic[W]):
     def lock(self, group: str, who: Principal, transaction_id: str, waiter: W, now_us: int) -> LockAnswer[W] | None:
         """Request a group's lock. Return the reply, or None if the request is queued and `tick` will answer it."""
         writer, lease = _LockOwner(who, transaction_id), self.held.get(group)
-        if lease is not None and lease.writer == writer and lease.until_us > now_us:
+        if lease is not None and lease.owner == writer and lease.until_us > now_us:
             return LockAnswer(waiter, OK, lease.number)
         queued_request = self._queued_requests.get(writer)
         if queued_request is None and len(self._queued_requests) >= WAITING_MAX:
@@ -111,14 +111,14 @@ class LockTable(Generic[W]):
         """Expire leases and yield replies. Waiters are served in arrival order, and get BUSY after WAIT_US."""
         for group in [group for group, lease in self.held.items() if lease.until_us <= now_us]:
             del self.held[group]
-        writing = {lease.writer.who for lease in self.held.values()}
+        writing = {lease.owner.principal for lease in self.held.values()}
         gives = self.can_grant(now_us)
         for writer, (group, waiter, until_us) in list(self._queued_requests.items()):
-            if gives and group not in self.held and writer.who not in writing:
+            if gives and group not in self.held and writer.principal not in writing:
                 self.given += 1
                 number = self.epoch * EPOCH_NUMBERS + self.given
                 self.held[group] = _Lease(writer, number, now_us + LEASE_US)
-                writing.add(writer.who)
+                writing.add(writer.principal)
                 yield LockAnswer(waiter, OK, number)
             elif until_us <= now_us:
                 self.refused += 1
@@ -134,4 +134,4 @@ class LockTable(Generic[W]):
 
     def _find_lease(self, group: str, principal: Principal, number: int) -> _Lease | None:
         lease = self.held.get(group)
-        return lease if lease is not None and (lease.writer.who, lease.number) == (principal, number) else None
+        return lease if lease is not None and (lease.owner.principal, lease.number) == (principal, number) else None

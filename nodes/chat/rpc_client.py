@@ -88,7 +88,7 @@ async def open_rpc_client(config: ClusterConfig, who: Principal) -> AsyncIterato
 class _ServiceEndpoint(NamedTuple):
     """A service's principal, request endpoint and HTTP address."""
 
-    who: Principal
+    principal: Principal
     endpoint: str
     http: str = ""
 
@@ -176,11 +176,11 @@ class RpcClient:
             await self._refresh_service_addresses(service)
         endpoint = self._endpoints_by_service.get(service)
         connection = self._connections.get(service)
-        if connection is not None and connection.place != endpoint:
+        if connection is not None and connection.service != endpoint:
             connection.close()
             connection = None
         if connection is None and endpoint is not None:
-            socket = connect_request_dealer(self._sockets, endpoint.endpoint, endpoint.who, self._security)
+            socket = connect_request_dealer(self._sockets, endpoint.endpoint, endpoint.principal, self._security)
             connection = self._connections[service] = _Connection(endpoint, socket, self._on_event)
         return connection
 
@@ -215,7 +215,7 @@ class _Connection:
     def __init__(
         self, endpoint: _ServiceEndpoint, socket: Socket, on_event: Callable[[Said, int], None] | None
     ) -> None:
-        self.place = endpoint
+        self.service = endpoint
         self._socket = socket
         self._on_event = on_event
         self._pending_replies: dict[str, asyncio.Future[Said]] = {}

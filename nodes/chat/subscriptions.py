@@ -86,17 +86,17 @@ class OnlineUser(Generic[S]):
 class _QueuedEvent:
     """An event for many clients, serialized at most once per format (msgpack or JSON).
 
-    `asked_us` is when a message was received, in µs since boot, or None for a notification.
+    `received_us` is when a message was received, in µs since boot, or None for a notification.
     """
 
     body: Mapping[str, Any]
-    asked_us: int | None
-    encoded: dict[Encoding, bytes] = field(default_factory=dict)
+    received_us: int | None
+    payloads: dict[Encoding, bytes] = field(default_factory=dict)
 
     def payload(self, encoding: Encoding) -> bytes:
-        if encoding not in self.encoded:
-            self.encoded[encoding] = encode_map(dict(self.body), encoding)
-        return self.encoded[encoding]
+        if encoding not in self.payloads:
+            self.payloads[encoding] = encode_map(dict(self.body), encoding)
+        return self.payloads[encoding]
 
 
 class Delivery(NamedTuple, Generic[S]):
@@ -444,13 +444,13 @@ class SubscriptionHub(Generic[S]):
             screen = next(screens, None)
             if screen is None:
                 self._delivery_queue.popleft()
-                if event.asked_us is not None:
-                    self.on_sent(event.asked_us)
+                if event.received_us is not None:
+                    self.on_sent(event.received_us)
                 continue
             screen.sent += 1
             if screen.sent - screen.read > UNREAD_MAX:
                 self.missed += 1
-                screen.missed += event.asked_us is not None
+                screen.missed += event.received_us is not None
                 continue
             self.delivered += 1
             yield Delivery(screen.session, event.payload(screen.encoding), screen.sent)

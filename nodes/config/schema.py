@@ -44,8 +44,8 @@ class ConfigKey(NamedTuple):
     """A configuration key: its validator, and the manual's text for its allowed values and its meaning."""
 
     check: Check
-    values: str
-    means: str
+    allowed_values: str
+    description: str
 
 
 def _check_string(value: object) -> str:
@@ -412,7 +412,7 @@ SERVER: Mapping[str, ConfigKey] = {
     "data": ConfigKey(_check_path, _PATH, "directory of the log"),
     "web_http": ConfigKey(
         _HTTP.check,
-        _HTTP.values,
+        _HTTP.allowed_values,
         "metrics, health and status of the web interface on this server's machine; if set, `aulario status --wait` "
         "waits for that interface",
     ),
@@ -519,7 +519,7 @@ DATES: Mapping[str, ConfigKey] = {
 PART: Mapping[str, ConfigKey] = {
     "name": ConfigKey(_check_name, _NAME, "the process's name, as in `aulario chat part NAME`; required"),
     "endpoint": _zmq_endpoint_key("receives requests; required"),
-    "http": ConfigKey(_HTTP.check, _HTTP.values, f"{_HTTP.means}; required"),
+    "http": ConfigKey(_HTTP.check, _HTTP.allowed_values, f"{_HTTP.description}; required"),
     "data": ConfigKey(_check_path, _PATH, "directory of its data, if it keeps any"),
     "standby": ConfigKey(_check_flag, "`true`, `false`", "whether it is started only to replace another process"),
 }

@@ -20,7 +20,7 @@ def suggest_columns(result: RequestImport, warning: Diagnostic, read: Callable[[
 
     `read` reads the file with such a value.
     """
-    names = warning.about[0].split(", ") if warning.code == "merged_courses" else warning.about[:1]
+    names = warning.values[0].split(", ") if warning.code == "merged_courses" else warning.values[:1]
     for name, field in product(names[:_COLUMNS_TRIED_MAX], UNUSED_COLUMN_WARNINGS[warning.code]):
         columns = list(result.columns)
         for index, column in enumerate(columns):
@@ -32,7 +32,7 @@ def suggest_columns(result: RequestImport, warning: Diagnostic, read: Callable[[
             trial = read(option)
         except InvalidImportFile:
             continue
-        keeps_rows = len(trial.left_out) <= len(result.left_out) and _row_count(trial) >= _row_count(result)
+        keeps_rows = len(trial.skipped_rows) <= len(result.skipped_rows) and _row_count(trial) >= _row_count(result)
         if keeps_rows and not trial.problems and _contents(trial) != _contents(result):
             return option
     return None
@@ -49,7 +49,7 @@ def with_checked_sheet_advice(result: RequestImport, read_all_sheets: Callable[[
         return replace(result, similar_sheets=())
     if trial.problems and not result.problems and not trial.unknown_faculties:
         return replace(result, similar_sheets=())
-    unclear_rows = [{(row.program, row.group, row.typed) for row in one.left_out} for one in (result, trial)]
+    unclear_rows = [{(row.program, row.group, row.times_text) for row in one.skipped_rows} for one in (result, trial)]
     if trial.problems or _contents(trial) != _contents(result) or unclear_rows[0] != unclear_rows[1]:
         return result
     return replace(result, similar_sheets=(), notes=[note for note in result.notes if note.code != "similar_sheets"])

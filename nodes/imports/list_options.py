@@ -16,9 +16,9 @@ class TermDetails(NamedTuple):
 
     calendar: TermCalendar | None = None
     catalog: Catalog | None = None
-    cross_listed: frozenset[str] = frozenset()
+    cross_listed_sections: frozenset[str] = frozenset()
     time_zone: str | None = None
-    divided: frozenset[str] = frozenset()
+    divided_sections: frozenset[str] = frozenset()
     """The names of the sections for whose classes an import made several requests."""
 
 

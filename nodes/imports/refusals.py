@@ -227,8 +227,8 @@ def _find_working_options(
         unknown_faculties: Mapping[str, int] = {}
         try:
             result = read(source, options)
-            reasons = [*result.problems, *(reason for row in result.left_out for reason in row.why)]
-            if not result.problems and len(result.requests) > len(result.left_out):
+            reasons = [*result.problems, *(reason for row in result.skipped_rows for reason in row.reasons)]
+            if not result.problems and len(result.requests) > len(result.skipped_rows):
                 return required_options
             reason, unknown_faculties = (
                 reasons[0] if reasons else Diagnostic("no_start_and_end"),

@@ -53,16 +53,16 @@ class RequestBuilder:
 
     def next_id(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> str:
         """Return the transaction id for some rows. Each call for equal rows returns another id."""
-        requirements = parsed_row.fit or ANY
+        requirements = parsed_row.requirements or ANY
         # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
         if requirements.hours:
             seats = self._enrollments_without_notes.largest_enrollment(rows, requirements.seats)
             if seats != requirements.seats:
-                parsed_row = parsed_row._replace(fit=requirements._replace(seats=seats))
+                parsed_row = parsed_row._replace(requirements=requirements._replace(seats=seats))
         return self.ids.id_of(parsed_row)
 
     def build(self, rows: Sequence[Row], parsed_row: ParsedRequestRow, transaction_id: str) -> ImportedRequest:
-        requirements = parsed_row.fit or ANY
+        requirements = parsed_row.requirements or ANY
         seats = self.enrollments.largest_enrollment(rows, requirements.seats)
         if seats != requirements.seats:
             requirements = requirements._replace(seats=seats)

@@ -26,29 +26,29 @@ class CrossListing(NamedTuple):
 class RequestImport:
     """The requests of an import file, in file order. Send none of them if there are any errors (`problems`).
 
-    A file of sections never has `problems`; its invalid rows are in `left_out` instead. `typed` maps each transaction
-    id to the original text of the meeting times, and `source_rows` to all rows that the request was built from.
-    `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
-    `unknown_faculties` counts how often each unknown faculty is named.
-    `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
-    `clashes` has the transaction ids of those combinable requests whose sections seem to be double-booked instead.
-    `room_choices` maps transaction ids to the term's rooms that the rows name. If a section's rows name different
-    ones, `read_by_room` reads the file again with a request for each room. `unknown_rooms` has the named rooms that
-    the term lacks, and `keeps_rooms` says whether the sections are to keep their named rooms.
+    A file of sections never has `problems`; its invalid rows are in `skipped_rows` instead. `times_texts` maps each
+    transaction id to the original text of the meeting times, and `source_rows` to all rows that the request was built
+    from. `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
+    `unknown_faculties` counts how often each unknown faculty is named. `combined_listings` are the cross-listed
+    sections that are one request in `requests`; `combinable_listings` are still separate. `clashes` has the transaction
+    ids of those combinable requests whose sections seem to be double-booked instead. `room_choices` maps transaction
+    ids to the term's rooms that the rows name. If a section's rows name different ones, `read_by_room` reads the file
+    again with a request for each room. `unknown_rooms` has the named rooms that the term lacks, and `keeps_rooms` says
+    whether the sections are to keep their named rooms.
     """
 
     columns: Sequence[Column]
     requests: Sequence[ImportedRequest]
     notes: Sequence[Diagnostic]
     problems: Sequence[Diagnostic]
-    left_out: Sequence[SkippedRow] = ()
-    typed: Mapping[str, str] = field(default_factory=dict)
+    skipped_rows: Sequence[SkippedRow] = ()
+    times_texts: Mapping[str, str] = field(default_factory=dict)
     source_rows: Mapping[str, Sequence[SourceRow]] = field(default_factory=dict)
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
     unknown_faculties: Mapping[str, int] = field(default_factory=dict)
-    combined: Sequence[CrossListing] = ()
-    combinable: Sequence[CrossListing] = ()
+    combined_listings: Sequence[CrossListing] = ()
+    combinable_listings: Sequence[CrossListing] = ()
     room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
     read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
     unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
@@ -58,7 +58,7 @@ class RequestImport:
     @property
     def has_hours(self) -> bool:
         """Whether the file lists sections with meeting times."""
-        return bool(self.typed or self.left_out)
+        return bool(self.times_texts or self.skipped_rows)
 
     @property
     def named_room_count(self) -> int:
@@ -67,7 +67,9 @@ class RequestImport:
 
     def combinable_groups(self, *, clashing: bool) -> list[CrossListing]:
         """Return the combinable groups that seem to be double-booked, or the others."""
-        return [group for group in self.combinable if (group.request.transaction_id in self.clashes) == clashing]
+        return [
+            group for group in self.combinable_listings if (group.request.transaction_id in self.clashes) == clashing
+        ]
 
     def with_named_rooms(self) -> RequestImport:
         """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.
@@ -77,12 +79,14 @@ class RequestImport:
         if self.read_by_room is not None:
             by_room = self.read_by_room()
             names = {
-                name for _, request in self.combined for name in listed_section_names(request.program, request.fit)
+                name
+                for _, request in self.combined_listings
+                for name in listed_section_names(request.program, request.fit)
             }
-            combines_all = bool(names) and not self.combinable
+            combines_all = bool(names) and not self.combinable_listings
             groups = [
                 group
-                for group in by_room.combinable
+                for group in by_room.combinable_listings
                 if combines_all or names & listed_section_names(group.request.program, group.request.fit)
             ]
             return by_room.with_combined_sections(groups).with_named_rooms()
@@ -99,10 +103,12 @@ class RequestImport:
                 CrossListing(list(map(with_room_preference, members)), with_room_preference(request))
                 for members, request in groups
             ]
-            for groups in (self.combined, self.combinable)
+            for groups in (self.combined_listings, self.combinable_listings)
         )
         requests = list(map(with_room_preference, self.requests))
-        return replace(self, requests=requests, combined=combined, combinable=combinable, keeps_rooms=True)
+        return replace(
+            self, requests=requests, combined_listings=combined, combinable_listings=combinable, keeps_rooms=True
+        )
 
     def with_combined_sections(self, groups: Sequence[CrossListing]) -> RequestImport:
         """Return the import with one request for each of `groups`, in the place of its first section."""
@@ -110,17 +116,19 @@ class RequestImport:
             return self
         group_of = {member.transaction_id: group.request for group in groups for member in group.members}
         requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
-        typed_times, rows = dict(self.typed), dict(self.source_rows)
+        typed_times, rows = dict(self.times_texts), dict(self.source_rows)
         for members, request in groups:
             typed_times[request.transaction_id] = typed_times[members[0].transaction_id]
             rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))
         return replace(
             self,
             requests=list(requests),
-            typed=typed_times,
+            times_texts=typed_times,
             source_rows=rows,
-            combined=[*self.combined, *groups],
-            combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
+            combined_listings=[*self.combined_listings, *groups],
+            combinable_listings=[
+                group for group in self.combinable_listings if group.members[0].transaction_id not in group_of
+            ],
         )
 
 

@@ -38,9 +38,9 @@ def drop_hidden_and_join_merged(table: DetectedTable) -> DetectedTable:
     )
     amounts = times or table.column_indexes(CLASSROOMS, LABS)
     for row in rows:
-        if row.continued:
-            notes.extend([Diagnostic("continued", (), row.continued, row.sheet)])
-        if any(index in amounts and cell_at(row, index) for index in row.merged):
+        if row.continuation_lines:
+            notes.extend([Diagnostic("continued", (), row.continuation_lines, row.sheet)])
+        if any(index in amounts and cell_at(row, index) for index in row.merged_columns):
             notes.add("shared_cells", rows=[row])
     return replace(table, rows=rows, notes=notes.all())
 

@@ -155,7 +155,7 @@ class ParsedRequestRow(NamedTuple):
     program: str
     classrooms: int
     labs: int
-    fit: Requirements | None
+    requirements: Requirements | None
 
 
 class RequestRowParser:

@@ -117,7 +117,10 @@ def _read_source(
         sections, left_out = _parse_sections(table, rows, row_parser, times_parser, builder, options)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
-        records = [_Record(section.rows, section.parsed, section.typed, section.transaction_id) for section in sections]
+        records = [
+            _Record(section.rows, section.parsed_row, section.times_text, section.transaction_id)
+            for section in sections
+        ]
     else:
         row_parser.notes.extend(unused_times(table, lacks_ends=False))
         records = [_Record([row], parsed_row) for row in rows if (parsed_row := row_parser.parse(row, problems))]
@@ -131,12 +134,12 @@ def _read_source(
         built,
         notes=row_parser.notes.all(),
         problems=problems.all(),
-        left_out=left_out,
+        skipped_rows=left_out,
         unknown_faculties=row_parser.unknown_faculties,
     )
     if result.room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
         read_by_room = partial(_read_source, source, replace(options, by_room=True), previous_rooms)
-        if not names.isdisjoint(options.details.divided):  # an earlier import kept their rooms
+        if not names.isdisjoint(options.details.divided_sections):  # an earlier import kept their rooms
             return read_by_room()
         result = replace(result, read_by_room=read_by_room)
     if not has_hours or not options.cross_listing:
@@ -149,8 +152,8 @@ class _Record(NamedTuple):
     """The rows that make one request, the original text of its meeting times, and its id if that is known already."""
 
     rows: Sequence[Row]
-    parsed: ParsedRequestRow
-    typed: str = ""
+    parsed_row: ParsedRequestRow
+    times_text: str = ""
     transaction_id: str = ""
 
 
@@ -165,12 +168,12 @@ def _build_requests(
     """Return an import with a request for each record. The caller adds the notes, which building may extend."""
     requests, typed_times, source_rows, room_choices, unknown_rooms = [], {}, {}, {}, {}
     for record in records:
-        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed)
-        request = builder.build(record.rows, record.parsed, transaction_id)
+        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed_row)
+        request = builder.build(record.rows, record.parsed_row, transaction_id)
         positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
         source_rows[request.transaction_id] = positions
         if has_hours:
-            typed_times[request.transaction_id] = record.typed
+            typed_times[request.transaction_id] = record.times_text
             if rooms := builder.named_rooms(record.rows):
                 room_choices[request.transaction_id] = rooms
                 request = with_named_room(request, rooms)
@@ -184,7 +187,7 @@ def _build_requests(
         requests=requests,
         notes=(),
         problems=(),
-        typed=typed_times,
+        times_texts=typed_times,
         source_rows=source_rows,
         sheets=table.sheets,
         similar_sheets=table.similar_sheets,
@@ -223,7 +226,7 @@ def _parse_sections(
             released_times = RowTimesParser(released_table, first_day, options.duration, calendar)
         released_sections, _ = read(released_table, released_rows, released_times, weeks_parser, parser)
         sections = with_older_release_ids(sections, released_sections, builder)
-    weekly_rows = [section.first_row for section in sections if not (section.parsed.fit or ANY).weeks]
+    weekly_rows = [section.first_row for section in sections if not (section.parsed_row.requirements or ANY).weeks]
     warn_of_term_parts(table, [row for row in weekly_rows if not times_parser.dates(row)], row_parser.notes)
     term_start = str(first_day or "") if calendar is None else ""
     calendar = week_numbering_calendar(Requirements(term_start=term_start), calendar)
@@ -235,7 +238,7 @@ def _parse_sections(
     )
     dated_sections = []
     for section in sections:
-        requirements = section.parsed.fit or ANY
+        requirements = section.parsed_row.requirements or ANY
         schedules = tuple(map(schedule_of, section.rows))
         has_term_start = term_start and any(map(times_parser.dates, section.rows))
         times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
@@ -246,7 +249,7 @@ def _parse_sections(
             requirements = times._replace(
                 seats=requirements.seats, needs=requirements.needs, wishes=requirements.wishes, group=requirements.group
             )
-            section = section._replace(parsed=section.parsed._replace(fit=requirements))
+            section = section._replace(parsed_row=section.parsed_row._replace(requirements=requirements))
         dated_sections.append(section)
     return dated_sections, left_out
 
@@ -254,7 +257,7 @@ def _parse_sections(
 def _sections_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> set[str]:
     """Return the names of the sections whose rows name different rooms."""
     return {
-        section_name(section.parsed.program, (section.parsed.fit or ANY).group)
+        section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
         for section in sections
         if section.rows[1:] and len({builder.named_rooms([row]) for row in section.rows}) > 1
     }
@@ -268,9 +271,9 @@ def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: Ro
 def _note_repeated_rows(records: Sequence[_Record], notes: Diagnostics) -> None:
     seen_rows = set[ParsedRequestRow]()
     for record in records:
-        if record.parsed in seen_rows:
+        if record.parsed_row in seen_rows:
             notes.add("repeated", rows=record.rows[:1])
-        seen_rows.add(record.parsed)
+        seen_rows.add(record.parsed_row)
 
 
 def _apply_cross_listings(
@@ -289,24 +292,25 @@ def _apply_cross_listings(
         request = build_combined_request(members, students, group.capacity, builder.ids)
         rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
         combinable.append(CrossListing(members, with_named_room(request, rooms)))
-        if listed_section_names(request.program, request.fit) & term.cross_listed:
+        if listed_section_names(request.program, request.fit) & term.cross_listed_sections:
             combined.append(combinable[-1])
         elif is_clash(group, members, request, term.catalog):
             clashes.add(request.transaction_id)
         if rooms:
             room_choices[request.transaction_id] = rooms
-    result = replace(result, combinable=combinable, clashes=frozenset(clashes), room_choices=room_choices)
+    result = replace(result, combinable_listings=combinable, clashes=frozenset(clashes), room_choices=room_choices)
     return result.with_combined_sections(combined)
 
 
 def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
     """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
-    left_out = [row for row in left_out if row.why[0].code != "unreadable_time"]
-    if 2 * sum(any(reason.code == "no_end" for reason in row.why) for row in left_out) > len(left_out):
+    left_out = [row for row in left_out if row.reasons[0].code != "unreadable_time"]
+    if 2 * sum(any(reason.code == "no_end" for reason in row.reasons) for row in left_out) > len(left_out):
         raise InvalidImportFile(Diagnostic("no_end"), format_columns_option(table.all_columns))
     if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
         return
-    if left_out and all(_ONLY_TIMES.fullmatch(row.typed) and row.why[0].code != "serial" for row in left_out):
+    if left_out and all(_ONLY_TIMES.fullmatch(row.times_text) and row.reasons[0].code != "serial" for row in left_out):
         raise InvalidImportFile(
-            Diagnostic("no_days", (truncate_for_message(left_out[0].typed),)), format_columns_option(table.all_columns)
+            Diagnostic("no_days", (truncate_for_message(left_out[0].times_text),)),
+            format_columns_option(table.all_columns),
         )

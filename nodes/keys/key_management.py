@@ -52,16 +52,17 @@ LOCAL = (Principal("operator", "local"), Principal("auditor", "local"))
 class KeyRotation(NamedTuple):
     """The result of a key rotation.
 
-    public   the new public key
-    former   the fingerprint of the old key; None if its file was damaged and the key could not be identified
-    ended    the fingerprints of the revoked keys
-    others   the fingerprints of the principal's other keys that are still allowed
+    public                the new public key
+    former_fingerprint    the fingerprint of the old key; None if its file was damaged and the key could not be
+                          identified
+    revoked_fingerprints  the fingerprints of the revoked keys
+    other_fingerprints    the fingerprints of the principal's other keys that are still allowed
     """
 
     public: PublicKeys
-    former: str | None
-    ended: tuple[str, ...]
-    others: tuple[str, ...]
+    former_fingerprint: str | None
+    revoked_fingerprints: tuple[str, ...]
+    other_fingerprints: tuple[str, ...]
 
 
 def node_principals(config: ClusterConfig) -> tuple[Principal, ...]:

@@ -35,7 +35,7 @@ class PrincipalKind(NamedTuple):
     """A category of identity, such as `server` or `operator`: a validator for its names, and its syntax for errors."""
 
     is_name: Callable[[str], bool]
-    form: str
+    syntax: str
 
 
 Kinds: TypeAlias = Mapping[str, PrincipalKind]
@@ -85,7 +85,7 @@ def principal(text: str, kinds: Kinds | None = None) -> Principal:
     if principal_kind is None:
         raise ValueError(f"{text!r} is not a principal: it must start with one of {', '.join(kinds or _BUILT_IN)}")
     if bool(colon) != bool(name) or not principal_kind.is_name(name):
-        raise ValueError(f"{text!r} is not a principal: expected {principal_kind.form}")
+        raise ValueError(f"{text!r} is not a principal: expected {principal_kind.syntax}")
     return Principal(kind, name)
 
 

@@ -98,7 +98,7 @@ class Loop:
         self._sockets_to_recheck: dict[Socket, int] = {}
         """The subsets of `_poll_flags` to poll in every iteration, and in the next one only (see `_wait`)."""
         self._stopping = False
-        self.ended_well = False
+        self.stopped_cleanly = False
         """Whether `run` returned without an error."""
         self._previous_signal_handlers: dict[signal.Signals, Any] = {}
         self._signal_callbacks: dict[int, Callable[[ClockReading], None]] = {}
@@ -157,7 +157,7 @@ class Loop:
             while not self._stopping:
                 self.turn(participant)
                 watchdog.on_turn(self.clock())
-            self.ended_well = True
+            self.stopped_cleanly = True
         except Exception as error:
             is_expected = isinstance(error, EsError) or (isinstance(error, OSError) and error.errno in DISK_REFUSES)
             if not is_expected:

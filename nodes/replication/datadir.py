@@ -226,12 +226,12 @@ def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
 class RegisterRebuildResult(NamedTuple):
     """The result of `rebuild_witness`.
 
-    `is_anew` is true if a new membership record (register) was written. `absent` names the servers that have no
-    directory on this machine, whose registers could not be consulted.
+    `is_new_register` is true if a new membership record (register) was written. `absent_servers` names the servers that
+    have no directory on this machine, whose registers could not be consulted.
     """
 
-    is_anew: bool
-    absent: tuple[str, ...]
+    is_new_register: bool
+    absent_servers: tuple[str, ...]
 
 
 def export_registers(server: ServerConfig, witness_data: Path) -> None:

@@ -72,12 +72,12 @@ class FrontendGuard:
     def on_ready(self, now: ClockReading) -> None:
         """Let the front end read messages. Those after a failed one stay in the socket for the next iteration."""
         listener = self._frontend.door
-        reads = listener.reads
+        reads = listener.read_count
         try:
             self._frontend.on_ready(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self.report_or_raise(error, now)
-            if listener.reads == reads:
+            if listener.read_count == reads:
                 next(listener.messages(1), None)  # an unread message would wake the loop forever
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:

@@ -49,7 +49,7 @@ class ReplicaMetrics(Collector):
     """Collect the metrics of one server's replica.
 
     `log_bytes` returns the size of the log in `directory`, and `now` is the start of the process. Each callable in
-    `ignored_by` returns one component's counts of dropped messages, by reason.
+    `ignored_count_sources` returns one component's counts of dropped messages, by reason.
     """
 
     def __init__(
@@ -68,7 +68,7 @@ class ReplicaMetrics(Collector):
         self._role_changed_us = now.wall_us
         self._serving_since_us: int | None = None
         self._replay_duration_us: int | None = None
-        self.ignored_by: Sequence[Callable[[], Mapping[str, int]]] = ()
+        self.ignored_count_sources: Sequence[Callable[[], Mapping[str, int]]] = ()
 
     # -- recording
 
@@ -210,7 +210,7 @@ class ReplicaMetrics(Collector):
 
     def _collect_refusals(self) -> Iterator[Metric]:
         total: Counter[str] = Counter(dict.fromkeys(NODE_WHYS, 0))
-        for counts in self.ignored_by:
+        for counts in self.ignored_count_sources:
             total.update(counts())
         yield ignored_messages_metric(total.items())
         ignored_counts = self._replica.node.ignored

@@ -163,10 +163,10 @@ class Server:
             self.replica.node,
             self._peer_links,
             self._client_sockets,
-            self._checkpoint_issuer.keeper,
+            self._checkpoint_issuer.peer_store,
             self._digest_manager,
         )
-        self.metrics.ignored_by = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
+        self.metrics.ignored_count_sources = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
 
     # -- the loop
 
@@ -287,7 +287,7 @@ class Server:
         After a clean shutdown, also store the number of the last committed event.
         """
         now = read_clock()
-        if self._loop.ended_well:
+        if self._loop.stopped_cleanly:
             self._execute_effects(self.replica.stop(now), now)
         is_halted = self.replica.role is Role.HALTED  # a halted server must not sign its log
         self._send(

@@ -65,7 +65,7 @@ class WitnessProcess(Collector):
             bootstrap = Bootstrap(config.cluster_id, names, config.preferred, secrets.token_hex(16))
         self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names, bootstrap, rebuild)
         self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
-        self.undelivered = 0
+        self.undelivered_count = 0
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
@@ -158,7 +158,7 @@ class WitnessProcess(Collector):
     def _reply(self, session: PeerSession, payload: bytes) -> None:
         assert self._listener is not None
         if self._listener.send(session, payload) in (PEER_GONE, PEER_FULL):
-            self.undelivered += 1
+            self.undelivered_count += 1
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
@@ -208,7 +208,9 @@ class WitnessProcess(Collector):
             value=self.core.changes,
         )
         drop_counts = dict.fromkeys(SHELL_WHYS + WITNESS_WHYS, 0)
-        ignored_counts = dict(self.core.ignored) | dict(self.checkpoints.keeper.ignored) | {PEER_GONE: self.undelivered}
+        ignored_counts = (
+            dict(self.core.ignored) | dict(self.checkpoints.peer_store.ignored) | {PEER_GONE: self.undelivered_count}
+        )
         yield ignored_messages_metric((drop_counts | ignored_counts).items())
 
 

@@ -156,7 +156,7 @@ class LatencyFileWriter:
             [
                 1,
                 *(
-                    block.first + block.records
+                    block.first_number + block.record_count
                     for parsed_file in (old_file, current_file)
                     if parsed_file
                     for block in parsed_file.blocks
@@ -166,7 +166,7 @@ class LatencyFileWriter:
         if current_file is None:
             self._create_file()
         else:
-            self._file, self._end_offset = FileIO(path, "r+"), current_file.end
+            self._file, self._end_offset = FileIO(path, "r+"), current_file.end_offset
             self._truncate_partial_block()
 
     def _rotate(self) -> None:
@@ -191,9 +191,9 @@ class LatencyFileWriter:
 
 
 class _SampleBlock(NamedTuple):
-    first: int
-    records: int
-    packed: bytes
+    first_number: int
+    record_count: int
+    data: bytes
 
 
 class _ParsedLatencyFile(NamedTuple):
@@ -201,7 +201,7 @@ class _ParsedLatencyFile(NamedTuple):
 
     since_us: int
     blocks: Sequence[_SampleBlock]
-    end: int
+    end_offset: int
 
 
 def read_timings(directory: Path) -> LatencyFileContents | None:
@@ -216,7 +216,7 @@ def read_timings(directory: Path) -> LatencyFileContents | None:
         return None
     since_us = parsed_files[-1].since_us
     blocks = {
-        block.first: block
+        block.first_number: block
         for parsed_file in parsed_files
         if parsed_file.since_us == since_us
         for block in parsed_file.blocks
@@ -237,7 +237,7 @@ def _read(path: Path) -> _ParsedLatencyFile | None:
     if magic != _MAGIC:
         return None
     blocks = list(_valid_blocks(content))
-    end = _HEADER.size + sum(_BLOCK.size + len(block.packed) for block in blocks)
+    end = _HEADER.size + sum(_BLOCK.size + len(block.data) for block in blocks)
     return _ParsedLatencyFile(since_us, blocks, end)
 
 
@@ -255,6 +255,6 @@ def _valid_blocks(content: bytes) -> Iterator[_SampleBlock]:
 
 
 def _decode_samples(block: _SampleBlock) -> Iterator[LatencySample]:
-    samples: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
-    for number, values in enumerate(samples, block.first):
+    samples: Sequence[Sequence[Any]] = msgpack.unpackb(block.data)
+    for number, values in enumerate(samples, block.first_number):
         yield LatencySample(number, *values)

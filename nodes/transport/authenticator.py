@@ -67,7 +67,7 @@ class Authenticator:
         gate: ZapHandler | None = None,
     ) -> None:
         self.security = security
-        self.is_asked = isinstance(security, CurveSecurity)
+        self.is_enabled = isinstance(security, CurveSecurity)
         """Whether peers must authenticate with a key."""
         self._roles = roles
         self._limits_by_listener = limits or {}
@@ -109,11 +109,11 @@ class Authenticator:
     def add_listener(self, listener: AuthenticatedListener) -> None:
         """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
         self._listeners.append(listener)
-        self._zap_handler.inbound.add(listener, self._dropped_connections)
+        self._zap_handler.unread_data_limiter.add(listener, self._dropped_connections)
 
     def remove_listener(self, listener: AuthenticatedListener) -> None:
         """Unregister a listener that was passed to `add_listener`."""
-        self._zap_handler.inbound.unwatch_listener(listener)
+        self._zap_handler.unread_data_limiter.unwatch_listener(listener)
         self._listeners.remove(listener)
 
     def peer_of(self, user_id: str) -> AuthenticatedPeer:
@@ -152,12 +152,14 @@ class Authenticator:
         self._next_check_us = now.boot_us + CHECK_US
         while self._dropped_connections:
             dropped = self._dropped_connections.popleft()
-            self.refuse(dropped.door, OVERRUN, address=dropped.address, key=dropped.owner if self.is_asked else None)
+            self.refuse(
+                dropped.listener_name, OVERRUN, address=dropped.address, key=dropped.owner if self.is_enabled else None
+            )
         if not isinstance(self.security, CurveSecurity):
             return False
         change = self.security.refresh()
         for listener in self._listeners:
-            if change.revoked & self._roles.table[listener.name].keys():
+            if change.revoked_kinds & self._roles.table[listener.name].keys():
                 listener.disconnect_revoked()
         return change.must_reopen
 

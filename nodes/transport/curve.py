@@ -27,14 +27,14 @@ CURVE: Final = "curve"
 class KeyChange(NamedTuple):
     """The key changes found by `CurveSecurity.refresh`.
 
-    is_allow_list   the allow-list changed
-    revoked         the kinds of principal that lost a key
-    must_reopen     all sockets must be reopened, because the key of this process or of a peer it connects to was
-                    replaced
+    allow_list_changed  the allow-list changed
+    revoked_kinds       the kinds of principal that lost a key
+    must_reopen         all sockets must be reopened, because the key of this process or of a peer it connects to was
+                        replaced
     """
 
-    is_allow_list: bool
-    revoked: frozenset[str]
+    allow_list_changed: bool
+    revoked_kinds: frozenset[str]
     must_reopen: bool
 
 

@@ -40,8 +40,8 @@ PEER_FULL: Final = "peer full"
 class PeerSession(NamedTuple):
     """One client connection and the routing id (`route`) for replies to it.
 
-    `peer` is None if security is disabled. `why` is the reason for refusing the session's messages, or None if they are
-    accepted.
+    `peer` is None if security is disabled. `refusal_reason` is the reason for refusing the session's messages, or None
+    if they are accepted.
     """
 
     route: bytes
@@ -50,7 +50,7 @@ class PeerSession(NamedTuple):
     socket_type: str
     address: str
     fd: int
-    why: str | None = None
+    refusal_reason: str | None = None
 
 
 class ReceivedMessage(NamedTuple):
@@ -91,9 +91,9 @@ class Listener:
         self.socket = socket
         self._authenticator = authenticator
         self._loop = loop
-        self.is_read = on_ready is not None
-        self.heard: set[int] = set()
-        self.reads = 0
+        self.receives_messages = on_ready is not None
+        self.active_fds: set[int] = set()
+        self.read_count = 0
         """How often an iteration over `messages` has begun."""
         self._is_discarding_frames = False
         self._sessions: OrderedDict[bytes, PeerSession] = OrderedDict()
@@ -114,7 +114,7 @@ class Listener:
         Messages from refused sessions are counted and skipped. There is no read-ahead: the socket serves its
         connections round-robin and TCP applies backpressure, so reading ahead would only benefit a flooding client.
         """
-        self.reads += 1
+        self.read_count += 1
         read_bytes = 0
         for _ in range(messages_max):
             if read_bytes >= bytes_max or (self._is_discarding_frames and self._discard_frames()):
@@ -125,16 +125,16 @@ class Listener:
                 return
             parts = self._read_frames()
             session = self._session_for(route, parts[0])
-            self.heard.add(session.fd)
+            self.active_fds.add(session.fd)
             if self._is_discarding_frames:
                 self.refuse(session, OVERRUN, "message has too many frames")
                 self._monitor.close_connection(session.fd)
                 continue
             read_bytes += sum(map(len, parts))
-            if session.why is None:
+            if session.refusal_reason is None:
                 yield ReceivedMessage(route, session, parts)
             else:
-                self.refuse(session, session.why)
+                self.refuse(session, session.refusal_reason)
 
     def pause_reading(self, until_us: int) -> None:
         """Pause reading until the given time, in µs since boot. TCP backpressure slows the senders meanwhile."""
@@ -205,7 +205,7 @@ class Listener:
 
     def is_session_closed(self, session: PeerSession) -> bool:
         """Return whether the session's connection is known to be closed. Always False if security is disabled."""
-        return self._authenticator.is_asked and self._sessions.get(session.route) != session
+        return self._authenticator.is_enabled and self._sessions.get(session.route) != session
 
     def is_revoked(self, session: PeerSession) -> bool:
         """Return whether the session's key is no longer allowed."""
@@ -230,7 +230,9 @@ class Listener:
         """
         for route, session in self._sessions.items():
             self._sessions[route] = self._mark_if_revoked(session)
-        self._monitor.close_all_except({session.fd for session in self._sessions.values() if session.why is None})
+        self._monitor.close_all_except(
+            {session.fd for session in self._sessions.values() if session.refusal_reason is None}
+        )
 
     def on_key_refused(self, host: str) -> None:
         """Record that a connection from `host` was counted as a refused key, so that its end is not counted too."""
@@ -259,7 +261,7 @@ class Listener:
         nothing, because peers can choose it, and a later peer can reuse it.
         """
         fd = int(first_frame.get(zmq.SRCFD))
-        user_id = _connection_property(first_frame, "User-Id") if self._authenticator.is_asked else ""
+        user_id = _connection_property(first_frame, "User-Id") if self._authenticator.is_enabled else ""
         session = self._sessions.get(route)
         if session is not None and session.fd == fd and session.user_id == user_id:
             return session
@@ -270,7 +272,7 @@ class Listener:
 
         This is reliable because libzmq reports a disconnect before it reassigns the routing id.
         """
-        if self._authenticator.is_asked:
+        if self._authenticator.is_enabled:
             self._monitor.read_connection_events()
         return not self.is_session_closed(session)
 
@@ -279,7 +281,7 @@ class Listener:
 
         An authenticated peer may not choose its own routing id, because it could then receive another peer's replies.
         """
-        peer = self._authenticator.peer_of(user_id) if self._authenticator.is_asked else None
+        peer = self._authenticator.peer_of(user_id) if self._authenticator.is_enabled else None
         session = PeerSession(
             route,
             peer,
@@ -290,7 +292,7 @@ class Listener:
         )
         session = self._mark_if_revoked(session)
         if peer is not None and not _is_generated_route(route):
-            session = session._replace(why=IDENTITY)
+            session = session._replace(refusal_reason=IDENTITY)
         if not self._is_open(fd, route):
             return session
         self._sessions[route] = session
@@ -309,7 +311,7 @@ class Listener:
         sessions with the same descriptor, the later one is open. A disconnect event that has been read may also belong
         to an earlier connection with this descriptor.
         """
-        if not self._authenticator.is_asked:
+        if not self._authenticator.is_enabled:
             return True
         self._route_by_fd.setdefault(fd, route)
         self._monitor.read_connection_events()
@@ -331,10 +333,10 @@ class Listener:
             del self._sessions[route]
 
     def _mark_if_revoked(self, session: PeerSession) -> PeerSession:
-        return session._replace(why=REVOKED) if self.is_revoked(session) else session
+        return session._replace(refusal_reason=REVOKED) if self.is_revoked(session) else session
 
     def _refuse_peer(self, reason: str, address: str, key: str | None = None) -> None:
-        authenticated_key = key if self._authenticator.is_asked else None
+        authenticated_key = key if self._authenticator.is_enabled else None
         self._authenticator.refuse(self.name, reason, address=address, key=authenticated_key)
 
 

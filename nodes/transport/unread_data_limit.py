@@ -57,14 +57,14 @@ _UNCOUNTED: Final = 3
 class MonitoredListener(Protocol):
     """The interface that the traffic monitor needs from a listener.
 
-    `is_read` is True if the listener receives more than subscriptions. `heard` holds the descriptors from which a
-    message was read since the last check.
+    `receives_messages` is True if the listener receives more than subscriptions. `active_fds` holds the descriptors
+    from which a message was read since the last check.
     """
 
     name: str
     socket: Socket
-    is_read: bool
-    heard: set[int]
+    receives_messages: bool
+    active_fds: set[int]
 
     def owner_of(self, fd: int) -> str | None: ...
 
@@ -72,7 +72,7 @@ class MonitoredListener(Protocol):
 class DroppedConnection(NamedTuple):
     """A connection closed for exceeding its limit: the listener name, the peer's address, and its owner if known."""
 
-    door: str
+    listener_name: str
     address: str
     owner: str | None
 
@@ -80,7 +80,7 @@ class DroppedConnection(NamedTuple):
 class _MonitoredPort(NamedTuple):
     listener: MonitoredListener
     bytes_max: int
-    ended: deque[DroppedConnection]
+    dropped_connections: deque[DroppedConnection]
 
 
 def unread_bytes_max(socket: Socket) -> int:
@@ -111,7 +111,7 @@ class UnreadDataLimiter:
         """Start monitoring a listener, if it uses TCP. Connections that get closed are appended to `dropped`."""
         port = _port_of(listener.socket)
         if port is not None:
-            bytes_max = unread_bytes_max(listener.socket) if listener.is_read else SUBSCRIBER_BYTES_MAX
+            bytes_max = unread_bytes_max(listener.socket) if listener.receives_messages else SUBSCRIBER_BYTES_MAX
             self._ports = {**self._ports, port: _MonitoredPort(listener, bytes_max, dropped)}
         if self._thread is None:
             self._thread = Thread(target=self._run, name="inbound bounds", daemon=True)
@@ -131,7 +131,7 @@ class UnreadDataLimiter:
         """Close the connections that currently exceed their limit."""
         ports, active_fds = self._ports, set[int]()
         for port in ports.values():
-            listener_fds, port.listener.heard = port.listener.heard, set()
+            listener_fds, port.listener.active_fds = port.listener.active_fds, set()
             active_fds |= listener_fds
         before_s, self._last_check_s = self._last_check_s, time.monotonic()
         heartbeats_bytes = int((self._last_check_s - before_s) * HEARTBEATS_BYTES_PER_S)
@@ -162,7 +162,7 @@ class UnreadDataLimiter:
 def _disconnect(fd: int, port: _MonitoredPort) -> None:
     address, owner = tcp_inspection.address_of(fd), port.listener.owner_of(fd)
     if tcp_inspection.shut_down_connection(fd, address):
-        port.ended.append(DroppedConnection(port.listener.name, address, owner))
+        port.dropped_connections.append(DroppedConnection(port.listener.name, address, owner))
 
 
 def _open_descriptors() -> Iterable[int]:

@@ -53,14 +53,14 @@ class ZapHandler:
     """
 
     def __init__(self, loop: PollRegistry, context: Context) -> None:
-        self.inbound = UnreadDataLimiter()
+        self.unread_data_limiter = UnreadDataLimiter()
         self._loop = loop
         self._context = context
         self._callbacks: dict[str, Judge] = {}
         self._zap_socket: zmq.Socket[bytes] | None = None
         self._delayed_refusals: deque[tuple[int, tuple[bytes, ...]]] = deque(maxlen=PEERS_MAX)
         """Delayed replies and their due times. If one is dropped, the handshake timeout closes its connection."""
-        self.is_shut = False
+        self.is_refusing_all = False
         """If True, ZAP requests go unanswered and new peers keep waiting.
 
         A peer sends nothing until it is authenticated, so its first message reaches the next process that binds the
@@ -85,7 +85,7 @@ class ZapHandler:
 
     def close(self) -> None:
         """Stop the traffic monitor and close the ZAP socket. Call this after closing the listeners."""
-        self.inbound.close()
+        self.unread_data_limiter.close()
         if self._zap_socket is not None:
             self._loop.unregister(self._zap_socket)
             self._zap_socket.close()
@@ -93,7 +93,7 @@ class ZapHandler:
     def _on_request(self, now: ClockReading) -> None:
         assert self._zap_socket is not None
         for frames in drain(self._zap_socket):
-            if self.is_shut:
+            if self.is_refusing_all:
                 continue
             envelope, request = frames[:ENVELOPE_FRAMES], frames[ENVELOPE_FRAMES:]
             self._answer(envelope, request, now)

@@ -89,7 +89,8 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     checkpoint_evidence = collect_checkpoint_evidence(source.data_dir, config)
     _set_aside_replaced_backup(directory, config.cluster_id, source.data_dir, target)
     call_in_child_process(
-        source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id, final=final)
+        source.data_dir,
+        partial(_copy_log, source.data_dir, source.replicated_seq, target, config.cluster_id, final=final),
     )
     _copy_settings(config, directory, target)
     complete = verify_copy(target / LOG, config.cluster_id)

@@ -48,11 +48,11 @@ FOUNDED_WITHIN_S: Final = 60.0
 
 
 class ChatLocation(NamedTuple):
-    """The location of a chat: its configuration, its directory, and the directory of the rooms cluster (`campus`)."""
+    """The location of a chat: its configuration, its directory, and the directory of the rooms cluster."""
 
     config: ClusterConfig
     directory: Path
-    campus: Path
+    rooms_directory: Path
 
 
 def locate_chat(directory: Path) -> ChatLocation:
@@ -61,8 +61,8 @@ def locate_chat(directory: Path) -> ChatLocation:
     Also sets the display time zone to that of the rooms cluster. Raises ConfigError.
     """
     location = _find_chat_location(directory.absolute())
-    if is_cluster_directory(location.campus):
-        set_display_zone(config_in_force(location.campus).time_zone)
+    if is_cluster_directory(location.rooms_directory):
+        set_display_zone(config_in_force(location.rooms_directory).time_zone)
     return location
 
 

@@ -191,7 +191,7 @@ def _read_table_rows(data: bytes) -> Sequence[Row]:
         except UnicodeDecodeError:
             text = decode_windows_1252(data) or ""  # read_candidate_tables has refused other code pages
         tables = [_parse_single_column(text)]
-    table = max(tables, key=lambda table: table.evenness)
+    table = max(tables, key=lambda table: table.regular_row_count)
     if table.is_truncated:
         rows_max = TEXT_ROWS_MAX if table.sheet is None else ROWS_MAX
         raise InvalidImportFile(Diagnostic("too_long", (str(rows_max),)))

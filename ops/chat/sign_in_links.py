@@ -18,5 +18,5 @@ def create_sign_in_link(location: ChatLocation, person: Principal) -> str:
     Raises ConfigError, KeysError or OSError.
     """
     load_secret(location.config.keys, person)  # raises if there is no such person
-    code = create_sign_in_code(location.campus, str(person), expires=False)
-    return f"{web_base_url(config_in_force(location.campus))}/chat/{quote(person.name)}/#{code}"
+    code = create_sign_in_code(location.rooms_directory, str(person), expires=False)
+    return f"{web_base_url(config_in_force(location.rooms_directory))}/chat/{quote(person.name)}/#{code}"

@@ -211,14 +211,14 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
     with report_outcome_if_stdout_fails(
         f"{principal} has the key {rotated.public.fingerprint} now; copy its public file to other hosts"
     ):
-        log_key_revocations(config, directory, principal, rotated.ended)
+        log_key_revocations(config, directory, principal, rotated.revoked_fingerprints)
         file = _print_created_keys(keys_dir, rotated.public, allowed=True)
-        for key in rotated.ended:
+        for key in rotated.revoked_fingerprints:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster, once the public file is there:")
         click.echo(f"  aulario keys allow {quote(file.name)} {cluster_option}")
-        _print_revoke_commands(principal, rotated.ended, cluster_option)
-        _print_still_allowed_keys(principal, rotated.others, cluster_option)
+        _print_revoke_commands(principal, rotated.revoked_fingerprints, cluster_option)
+        _print_still_allowed_keys(principal, rotated.other_fingerprints, cluster_option)
 
 
 def _is_owner_configured(owner: Principal, config: ClusterConfig) -> bool:

@@ -59,7 +59,7 @@ INITIALISED_WITHIN_S = 30.0
 
 
 class RunningCluster(NamedTuple):
-    """A started cluster. `ready` is its status when it became ready; `absent` names processes that failed to start.
+    """A started cluster. `ready` is its status when it became ready; `failed_processes` did not start.
 
     `machine` is set if only the processes of one joined machine were started. The cluster may then not be ready yet.
     """
@@ -67,7 +67,7 @@ class RunningCluster(NamedTuple):
     config: ClusterConfig
     supervisor: Supervisor
     ready: dict[str, Any]
-    absent: Sequence[str] = ()
+    failed_processes: Sequence[str] = ()
     machine: Machine | None = None
 
 

@@ -182,7 +182,7 @@ def summarize_load(stage: LoadDriver, failover_ms: float | None) -> dict[str, An
     duplicates: Transactions decided twice, and rooms granted twice.
     violations: All invariant violations, including the two kinds above.
     """
-    config, statuses = stage.config, _count_by_status(stage.told)
+    config, statuses = stage.config, _count_by_status(stage.final_replies)
     violation_counts: Counter[str] = Counter()
     for server in config.servers:
         with open_log_readonly(server.data) as log:
@@ -191,7 +191,7 @@ def summarize_load(stage: LoadDriver, failover_ms: float | None) -> dict[str, An
             )
     data_dirs = tuple(server.data for server in config.servers)
     return {
-        "programs": len(stage.told),
+        "programs": len(stage.final_replies),
         **{name: statuses[name] for name in (*COUNTED.values(), "unknown")},
         "failover_ms": failover_ms,
         "conservation": not violation_counts["conservation"] and not violation_counts["double-grant"],
@@ -210,7 +210,7 @@ def _count_by_status(results: Iterable[FinalReply]) -> Counter[str]:
 
 def _faculty_rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     for faculty in stage.config.faculties:
-        faculty_results = [results for results in stage.told if results.faculty_id == faculty.id]
+        faculty_results = [results for results in stage.final_replies if results.faculty_id == faculty.id]
         granted_allocations = [
             allocation for allocation in stage.journal.accepted if allocation.faculty_id == faculty.id
         ]

@@ -187,7 +187,7 @@ def up(
     has_web = config.application == ROOMS and not no_web and (machine is None or bool(machine.servers))
     preload = ["ops.web.process"] if has_web else []
     with running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster:
-        for name in cluster.absent:
+        for name in cluster.failed_processes:
             _report_exit(cluster, name, restart=restart)
         _start_optional_services(
             cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart, web=has_web

@@ -277,7 +277,7 @@ def check_logs(
         with open_log_readonly(path) as log:
             end = commit_seqs[path]
             violations[path], collisions = _audit_log(
-                log, [result for result in saved_results.seen if result.seq <= end], end
+                log, [result for result in saved_results.observations if result.seq <= end], end
             )
             if path == longest:
                 warnings = collisions()
@@ -322,10 +322,10 @@ def _receipt_findings(
 ) -> dict[str, Any]:
     """Return the counts of saved results, and the ones that the logs contradict. `end` is the longest log's end."""
     contradictions = dict.fromkeys(violation for violation in violations if violation.rule == RECEIPT)
-    beyond_end = find_receipts_beyond_log(end, saved_results.seen)
+    beyond_end = find_receipts_beyond_log(end, saved_results.observations)
     refusals = outcomes.find_contradicted_refusals(saved_results.refusals, are_all=has_all_logs)
     messages = _format_violations(
-        [*saved_results.broken, *contradictions, *(beyond_end if has_all_logs else []), *refusals]
+        [*saved_results.violations, *contradictions, *(beyond_end if has_all_logs else []), *refusals]
     )
     return saved_results.count_by_category() | {"beyond": len(beyond_end), "violations": messages}
 

@@ -32,22 +32,22 @@ NODES_MAX = 64
 class CheckpointEvidence:
     """The checkpoints and public keys found for a log.
 
-    held              the locations of each checkpoint
-    history           the content of the log's own checkpoint file; None if it is missing or unreadable
-    is_history_read   False if that file is unreadable
-    damaged           messages about checkpoint files that are corrupt or unreadable
-    notes             messages about minor problems, such as locations on other machines
-    keys              raw Ed25519 public keys, by server
-    against           checkpoints that a user saved, by file
+    locations          the locations of each checkpoint
+    history            the content of the log's own checkpoint file; None if it is missing or unreadable
+    is_history_read    False if that file is unreadable
+    file_errors        messages about checkpoint files that are corrupt or unreadable
+    notes              messages about minor problems, such as locations on other machines
+    keys               raw Ed25519 public keys, by server
+    saved_checkpoints  checkpoints that a user saved, by file
     """
 
-    held: dict[SignedCheckpoint, list[str]] = field(default_factory=dict)
+    locations: dict[SignedCheckpoint, list[str]] = field(default_factory=dict)
     history: CheckpointFileContents | None = None
     is_history_read: bool = True
-    damaged: list[str] = field(default_factory=list)
+    file_errors: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     keys: dict[str, list[bytes]] = field(default_factory=dict)
-    against: dict[Path, list[SavedCheckpoint]] = field(default_factory=dict)
+    saved_checkpoints: dict[Path, list[SavedCheckpoint]] = field(default_factory=dict)
 
     def is_signed_by_known_key(self, signed_checkpoint: SignedCheckpoint) -> bool:
         """Return whether a checkpoint is signed by a known key of its server."""
@@ -60,7 +60,7 @@ class CheckpointEvidence:
 
     def verified_checkpoints(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints signed by known keys, with their locations, in sequence order."""
-        sorted_items = sorted(self.held.items(), key=lambda item: item[0].checkpoint.seq)
+        sorted_items = sorted(self.locations.items(), key=lambda item: item[0].checkpoint.seq)
         return {
             signed_checkpoint: location
             for signed_checkpoint, location in sorted_items
@@ -71,19 +71,19 @@ class CheckpointEvidence:
         """Return the checkpoints not signed by a known key, with their locations. Forged ones are excluded."""
         forged = {
             saved_checkpoint.signed
-            for saved_checkpoints in self.against.values()
+            for saved_checkpoints in self.saved_checkpoints.values()
             for saved_checkpoint in filter(is_forged, saved_checkpoints)
         }
         return {
             signed_checkpoint: location
-            for signed_checkpoint, location in self.held.items()
+            for signed_checkpoint, location in self.locations.items()
             if signed_checkpoint not in forged and not self.is_signed_by_known_key(signed_checkpoint)
         }
 
     def add(self, signed_checkpoints: Iterable[SignedCheckpoint], location: str) -> None:
         """Record signed checkpoints, and the location `location` in which they were found."""
         for checkpoint in signed_checkpoints:
-            locations = self.held.setdefault(checkpoint, [])
+            locations = self.locations.setdefault(checkpoint, [])
             if location not in locations:
                 locations.append(location)
 
@@ -111,9 +111,9 @@ def collect_checkpoint_evidence(
             else:
                 collected_evidence.notes.append(f"the checkpoints kept by {name} are not on this host")
     for path in against:
-        collected_evidence.against[path] = read_saved_checkpoints(path)
+        collected_evidence.saved_checkpoints[path] = read_saved_checkpoints(path)
         collected_evidence.add(
-            [saved_checkpoint.signed for saved_checkpoint in collected_evidence.against[path]], str(path)
+            [saved_checkpoint.signed for saved_checkpoint in collected_evidence.saved_checkpoints[path]], str(path)
         )
     return collected_evidence
 
@@ -149,17 +149,17 @@ def _add_log_checkpoint_file(collected_evidence: CheckpointEvidence, data: Path)
         records = collected_evidence.history = read(path, HISTORY_BYTES_MAX)
     except OSError as error:
         collected_evidence.is_history_read = False
-        collected_evidence.damaged.append(_unreadable_file_message(path, error))
+        collected_evidence.file_errors.append(_unreadable_file_message(path, error))
         return
     if records is None:
         return
     collected_evidence.add(records.signed, BESIDE)
-    if records.torn is None:
+    if records.torn_offset is None:
         return
-    if path.stat().st_size - records.torn < RECORD_BYTES_MAX:
-        collected_evidence.notes.append(f"{path} is torn at byte {records.torn}")
+    if path.stat().st_size - records.torn_offset < RECORD_BYTES_MAX:
+        collected_evidence.notes.append(f"{path} is torn at byte {records.torn_offset}")
     else:
-        collected_evidence.damaged.append(_no_checkpoints_message(path, records.torn))
+        collected_evidence.file_errors.append(_no_checkpoints_message(path, records.torn_offset))
 
 
 def _add_newest_checkpoints(collected_evidence: CheckpointEvidence, directory: Path, location: str) -> None:
@@ -172,19 +172,19 @@ def _add_newest_checkpoints(collected_evidence: CheckpointEvidence, directory: P
     except FileNotFoundError:
         return
     except OSError as error:
-        collected_evidence.damaged.append(_unreadable_file_message(directory / HEADS_DIRECTORY, error))
+        collected_evidence.file_errors.append(_unreadable_file_message(directory / HEADS_DIRECTORY, error))
         return
     for path in paths[:NODES_MAX]:
         try:
             records = read(path, HEADS_BYTES_MAX)
         except OSError as error:
-            collected_evidence.damaged.append(_unreadable_file_message(path, error))
+            collected_evidence.file_errors.append(_unreadable_file_message(path, error))
             continue
         if records is None:
             continue
         collected_evidence.add(records.signed, location)
-        if records.torn is not None or not records.signed:
-            collected_evidence.damaged.append(_no_checkpoints_message(path, records.torn))
+        if records.torn_offset is not None or not records.signed:
+            collected_evidence.file_errors.append(_no_checkpoints_message(path, records.torn_offset))
 
 
 def _no_checkpoints_message(path: Path, torn: int | None) -> str:

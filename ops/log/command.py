@@ -195,7 +195,7 @@ def _read_latest_events(
     """
     exporter = _build_exporter(source, convert)
     with open_log_readonly(source.data_dir) as log:
-        commit_seq = last_seq_to_read(log, source.held)
+        commit_seq = last_seq_to_read(log, source.replicated_seq)
         batches = committed_batches(log, commit_seq=commit_seq)
         events = tuple(_convert_events(exporter, batches, commit_seq - lines + 1, convert))
         last_batch = log.batch_at(commit_seq)
@@ -237,7 +237,7 @@ def _read_event_range(
     """
     data_dir, exporter = source.data_dir, _build_exporter(source, convert)
     with open_log_readonly(data_dir) as log:
-        commit_seq = last_seq_to_read(log, source.held)
+        commit_seq = last_seq_to_read(log, source.replicated_seq)
         if last_seq is not None and last_seq > commit_seq:
             raise CommandExit(
                 f"there is no event {last_seq}: the log in {data_dir} is committed up to seq {commit_seq}", USAGE
@@ -257,7 +257,7 @@ def _build_exporter(source: LogSource, convert: _Convert[_Event]) -> EventExport
     from ops.log.step_exporter import StepExporter
     from projections.rooms.history.store import RequestHistory
 
-    return StepExporter(replay_committed_events(source.data_dir, RequestHistory(), source.held))
+    return StepExporter(replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq))
 
 
 def _convert_events(

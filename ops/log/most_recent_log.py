@@ -42,13 +42,14 @@ _Projection = TypeVar("_Projection", bound=Projection)
 class LogSource(NamedTuple):
     """The log to read.
 
-    `note` warns that another log may be longer. Events up to `held` are on every server, so they count as committed
-    even if this log has not recorded that yet. `replicas` are the logs that it was chosen from, if it was not named.
+    `note` warns that another log may be longer. Events up to `replicated_seq` are on every server, so they count as
+    committed even if this log has not recorded that yet. `replicas` are the logs that it was chosen from, if it was not
+    named.
     """
 
     data_dir: Path
     note: str = ""
-    held: int = 0
+    replicated_seq: int = 0
     replicas: Sequence[Path] = ()
 
     def describe(self, seq: int, ts_us: int | None) -> str:
@@ -64,7 +65,7 @@ class LogSource(NamedTuple):
         """Print a warning if `point` is a time for which the log may lack events. Call this in a child process."""
         if not isinstance(point, TimePoint):
             return
-        if warning := incomplete_log_warning(self.data_dir, self.held, self.replicas, point, start=start):
+        if warning := incomplete_log_warning(self.data_dir, self.replicated_seq, self.replicas, point, start=start):
             echo(f"warning: {warning}", err=True)
 
 
@@ -126,7 +127,7 @@ def choose_longest_log(config: ClusterConfig, local_logs: Sequence[Path]) -> Log
     if remote_servers := ", ".join(server.name for server in config.servers if server.data not in logs):
         note = f"the log of server {remote_servers}, which is not here, may go further"
         return LogSource(find_log_with_highest_commit(logs), note, replicas=logs)
-    return LogSource(find_log_with_highest_commit(logs), held=last_common_seq(logs), replicas=logs)
+    return LogSource(find_log_with_highest_commit(logs), replicated_seq=last_common_seq(logs), replicas=logs)
 
 
 @contextmanager
@@ -174,7 +175,7 @@ def query_longest_log(
     """
 
     def read_log() -> _Result:
-        replay_committed_events(source.data_dir, projection, source.held, at)
+        replay_committed_events(source.data_dir, projection, source.replicated_seq, at)
         result = read(projection)
         if not quiet:
             with open_log_readonly(source.data_dir) as log:

@@ -41,7 +41,7 @@ def compare_checkpoints(data: Path, config: ClusterConfig, servers: list[str]) -
     )  # before the log is opened, so that a running server's log covers them
     comparisons = {server.removeprefix("server-"): CheckpointComparison(server) for server in servers}
     with open_log_readonly(data) as log:
-        for signed in sorted(found.held, key=lambda signed: signed.checkpoint.seq):
+        for signed in sorted(found.locations, key=lambda signed: signed.checkpoint.seq):
             checkpoint = signed.checkpoint
             if checkpoint.node not in comparisons or not found.is_signed_by_known_key(signed):
                 continue

@@ -64,23 +64,23 @@ class _MissingFacultyId(Exception):
 class SavedResults(NamedTuple):
     """The results in a file, by category.
 
-    `seen` have a receipt, `refusals` have none, and `broken` are internally inconsistent. `passed_over` counts the
-    results that cannot be checked because they record no event.
+    `observations` have a receipt, `refusals` have none, and `violations` are internally inconsistent. `unchecked_count`
+    counts the results that cannot be checked because they record no event.
     """
 
-    seen: Sequence[Seen] = ()
+    observations: Sequence[Seen] = ()
     refusals: Sequence[SavedRefusal] = ()
-    passed_over: int = 0
-    broken: Sequence[BrokenRule] = ()
+    unchecked_count: int = 0
+    violations: Sequence[BrokenRule] = ()
 
     def count_by_category(self) -> dict[str, int]:
         """Return the number of saved results in each category."""
-        kinds = Counter(map(_result_category, self.seen))
+        kinds = Counter(map(_result_category, self.observations))
         return {
             **{kind: kinds[kind] for kind in ("accepted", "refused", "released", "closed")},
             **({"settled": kinds["settled"]} if kinds["settled"] else {}),
             "without_receipt": len(self.refusals),
-            "passed_over": self.passed_over,
+            "passed_over": self.unchecked_count,
         }
 
 

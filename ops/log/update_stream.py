@@ -24,14 +24,14 @@ PORTION_BATCHES: Final = 500
 class LogUpdate(NamedTuple):
     """An update with newly committed batches, in their stored encoding.
 
-    `end_seq` is the log's last committed event, and `is_all` is true if the batches include that event. `trouble`
+    `end_seq` is the log's last committed event, and `reaches_end` is true if the batches include that event. `error`
     reports that the log is missing or was replaced, until new batches arrive.
     """
 
     batches: tuple[bytes, ...]
     end_seq: int
-    is_all: bool
-    trouble: str | None = None
+    reaches_end: bool
+    error: str | None = None
 
 
 def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Iterator[LogUpdate]:
@@ -51,11 +51,13 @@ def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Itera
                 chunk.append(batch.data)
                 due_s = time.monotonic()
                 if len(chunk) == PORTION_BATCHES:
-                    yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=False)
+                    yield LogUpdate(tuple(chunk), log.commit_seq(), reaches_end=False)
                     chunk.clear()
             if time.monotonic() >= due_s or len(notices) != notices_sent:
                 notices_sent, due_s = len(notices), time.monotonic() + SILENT_S
-                yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=True, trouble=notices[-1] if notices else None)
+                yield LogUpdate(
+                    tuple(chunk), log.commit_seq(), reaches_end=True, error=notices[-1] if notices else None
+                )
             timeout_s = POLL_S
             while wakeups.poll(timeout_s):
                 try:

@@ -30,33 +30,33 @@ CheckpointLocations = Mapping[SignedCheckpoint, Sequence[str]]
 
 @dataclass(slots=True, frozen=True)
 class VerificationResult:
-    """The result of verifying a log. The tuples from `findings` to `unproven` hold messages.
+    """The result of verifying a log. The tuples from `contradictions` to `missing_proofs` hold messages.
 
-    report       the result of the hash chain check, which passed
-    findings     contradictions between the log and signed checkpoints
-    snapshots    snapshots whose state differs from a replay of the log
-    damaged      corrupt checkpoint files; a power failure can cause these, so they do not prove tampering
-    notes        checks that could not be made
-    forged       saved checkpoints whose signature does not match their own key
-    unproven     saved files or a configuration that prove nothing about this log, or a lack of signatures
-    altered      the range of events in which the log was altered, if signatures show one
-    signed_seq   the newest event covered by a signature, or 0
-    held         the number of checkpoints with a valid signature
-    by, places   the servers that signed them, and where they were found
+    report              the result of the hash chain check, which passed
+    contradictions      contradictions between the log and signed checkpoints
+    snapshot_errors     snapshots whose state differs from a replay of the log
+    file_errors         corrupt checkpoint files; a power failure can cause these, so they do not prove tampering
+    notes               checks that could not be made
+    forgeries           saved checkpoints whose signature does not match their own key
+    missing_proofs      saved files or a configuration that prove nothing about this log, or a lack of signatures
+    altered_range       the range of events in which the log was altered, if signatures show one
+    signed_seq          the newest event covered by a signature, or 0
+    checkpoint_count    the number of checkpoints with a valid signature
+    signers, locations  the servers that signed them, and where they were found
     """
 
     report: VerificationReport
-    findings: tuple[str, ...]
-    snapshots: tuple[str, ...]
-    damaged: tuple[str, ...]
+    contradictions: tuple[str, ...]
+    snapshot_errors: tuple[str, ...]
+    file_errors: tuple[str, ...]
     notes: tuple[str, ...]
-    forged: tuple[str, ...]
-    unproven: tuple[str, ...]
-    altered: tuple[int, int] | None
+    forgeries: tuple[str, ...]
+    missing_proofs: tuple[str, ...]
+    altered_range: tuple[int, int] | None
     signed_seq: int
-    held: int
-    by: tuple[str, ...]
-    places: tuple[str, ...]
+    checkpoint_count: int
+    signers: tuple[str, ...]
+    locations: tuple[str, ...]
 
 
 def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvidence) -> VerificationResult:
@@ -83,21 +83,23 @@ def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvi
             *_check_config_cluster_id(log.identity, config),
             *_find_useless_checkpoint_files(log, evidence, genuine_checkpoints),
         ]
-        if not findings and (report.events or evidence.held):
+        if not findings and (report.events or evidence.locations):
             unproven += _describe_missing_signatures(evidence, genuine_checkpoints, matching_seqs, config)
     return VerificationResult(
         report=report,
-        findings=tuple(findings),
-        snapshots=wrong_snapshots,
-        damaged=(*evidence.damaged, *empty_history),
+        contradictions=tuple(findings),
+        snapshot_errors=wrong_snapshots,
+        file_errors=(*evidence.file_errors, *empty_history),
         notes=tuple(_verification_notes(evidence, matching_seqs, config)),
-        forged=forged,
-        unproven=tuple(unproven),
-        altered=altered,
+        forgeries=forged,
+        missing_proofs=tuple(unproven),
+        altered_range=altered,
         signed_seq=max(matching_seqs, default=0),
-        held=len(genuine_checkpoints),
-        by=tuple(sorted({signed_checkpoint.checkpoint.node for signed_checkpoint in genuine_checkpoints})),
-        places=tuple(dict.fromkeys(location for locations in genuine_checkpoints.values() for location in locations)),
+        checkpoint_count=len(genuine_checkpoints),
+        signers=tuple(sorted({signed_checkpoint.checkpoint.node for signed_checkpoint in genuine_checkpoints})),
+        locations=tuple(
+            dict.fromkeys(location for locations in genuine_checkpoints.values() for location in locations)
+        ),
     )
 
 
@@ -123,7 +125,7 @@ def _check_config_cluster_id(identity: NodeIdentity, config: ClusterConfig | Non
 
 def _find_forged_checkpoints(evidence: CheckpointEvidence) -> Iterator[str]:
     """Yield a message for each saved checkpoint whose signature does not match the key saved with it."""
-    for path, saved_checkpoints in evidence.against.items():
+    for path, saved_checkpoints in evidence.saved_checkpoints.items():
         for item in filter(is_forged, saved_checkpoints):
             yield (
                 f"the checkpoint at seq {item.signed.checkpoint.seq} in {path} is forged: its signature does not "
@@ -139,7 +141,7 @@ def _find_useless_checkpoint_files(
     The reason given is that of the file's newest checkpoint that is not forged.
     """
     identity, head_seq = log.identity, log.head().seq
-    for path, all_saved in evidence.against.items():
+    for path, all_saved in evidence.saved_checkpoints.items():
         saved_checkpoints = [item for item in all_saved if not is_forged(item)]
         if not saved_checkpoints:
             continue
@@ -283,7 +285,7 @@ def _describe_missing_signatures(
     """
     unproven_files = {
         str(path)
-        for path, saved_checkpoints in evidence.against.items()
+        for path, saved_checkpoints in evidence.saved_checkpoints.items()
         if all(item.signed not in genuine_checkpoints for item in saved_checkpoints)
     }
     uncovered = {

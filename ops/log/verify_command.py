@@ -79,7 +79,7 @@ def checkpoint(cluster: ClusterOptions, output: str) -> None:
     is_backup = find_backup_of_log(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
     signed_checkpoints = [
         candidate
-        for candidate in collected_evidence.verified_checkpoints() or collected_evidence.held
+        for candidate in collected_evidence.verified_checkpoints() or collected_evidence.locations
         if is_backup or candidate.checkpoint.node == node
     ]
     if not signed_checkpoints:
@@ -110,16 +110,16 @@ def _read_node_name(data_dir: Path) -> str:
 
 def _summary_and_exit_code(data_dir: Path, verification: VerificationResult) -> tuple[str, int]:
     """Return a one-line summary of the verification and the exit status."""
-    if verification.findings:
+    if verification.contradictions:
         return f"the log in {data_dir} is not what was signed", INTEGRITY
-    if verification.snapshots:
-        return verification.snapshots[0], INTEGRITY
-    if verification.forged:
-        return verification.forged[0], INTEGRITY
-    if verification.unproven:
-        return verification.unproven[0], REFUSED
-    if verification.damaged:
-        return f"a checkpoint file for the log in {data_dir} is damaged: {verification.damaged[0]}", REFUSED
+    if verification.snapshot_errors:
+        return verification.snapshot_errors[0], INTEGRITY
+    if verification.forgeries:
+        return verification.forgeries[0], INTEGRITY
+    if verification.missing_proofs:
+        return verification.missing_proofs[0], REFUSED
+    if verification.file_errors:
+        return f"a checkpoint file for the log in {data_dir} is damaged: {verification.file_errors[0]}", REFUSED
     return f"the log in {data_dir} is intact", OK
 
 
@@ -135,32 +135,40 @@ def _json_fields(verification: VerificationResult) -> dict[str, Any]:
         "hash": report.head.hash.hex(),
         "signed_seq": verification.signed_seq,
         "unsigned_events": report.head.seq - verification.signed_seq,
-        "checkpoints": verification.held,
-        "signed_by": verification.by,
-        "places": verification.places,
-        "findings": verification.findings,
-        "snapshots": verification.snapshots,
-        "altered": verification.altered,
-        "damaged": verification.damaged,
-        "forged": verification.forged,
-        "unproven": verification.unproven,
+        "checkpoints": verification.checkpoint_count,
+        "signed_by": verification.signers,
+        "places": verification.locations,
+        "findings": verification.contradictions,
+        "snapshots": verification.snapshot_errors,
+        "altered": verification.altered_range,
+        "damaged": verification.file_errors,
+        "forged": verification.forgeries,
+        "unproven": verification.missing_proofs,
         "notes": verification.notes,
     }
 
 
 def _print_verification(verification: VerificationResult) -> None:
     report = verification.report
-    problems = (*verification.snapshots, *verification.forged, *verification.unproven, *verification.damaged)
-    verdict = "NOT AS SIGNED" if verification.findings else "NOT SHOWN" if problems else "ok"
+    problems = (
+        *verification.snapshot_errors,
+        *verification.forgeries,
+        *verification.missing_proofs,
+        *verification.file_errors,
+    )
+    verdict = "NOT AS SIGNED" if verification.contradictions else "NOT SHOWN" if problems else "ok"
     click.echo(
         f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
         f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}"
     )
-    if verification.held:
+    if verification.checkpoint_count:
         later_events = format_count(report.head.seq - verification.signed_seq, "event")
-        checkpoints, locations = format_count(verification.held, "checkpoint"), ", ".join(verification.places)
+        checkpoints, locations = (
+            format_count(verification.checkpoint_count, "checkpoint"),
+            ", ".join(verification.locations),
+        )
         echo(f"signed up to seq {verification.signed_seq}, {later_events} after it; {checkpoints}: {locations}")
-    for finding in verification.findings:
+    for finding in verification.contradictions:
         echo(f"finding: {finding}")
     for problem in problems:
         echo(f"not shown: {problem}")

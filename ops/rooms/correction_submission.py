@@ -68,15 +68,16 @@ class CorrectionDraft(NamedTuple):
     """A correction, the state from which it was built, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id. `during` is the option `--during` as it was given. `question` asks for a confirmation.
+    look up its result by id. `during_option` is the option `--during` as it was given. `question` asks for a
+    confirmation.
     """
 
     command: CorrectPlacements | Release
-    again: str
+    retry_command: str
     calendar: TermCalendar | None
     seq: int
     problem: str = ""
-    during: str = ""
+    during_option: str = ""
     question: str = ""
 
     @staticmethod
@@ -121,7 +122,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
             rejected_requests = read_once_committed(sender.cluster, receipt.seq, read_requests)
         return _build_reply_details(draft, effects, rejected_requests or (), sender.output)
 
-    options = ReplyOptions(draft.again, sender.cluster.cluster_flag, sender.output)
+    options = ReplyOptions(draft.retry_command, sender.cluster.cluster_flag, sender.output)
     config = sender.cluster.load_configuration()
     send_and_print_reply(
         config,
@@ -212,7 +213,7 @@ def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: Subm
         yield "First move the other term's meetings, then close the room again:"
         find_moves = partial(moves_needed_in_other_terms, command=command)
         for term, room, first, last in query_longest_log(sender.cluster, RequestHistory(), find_moves, quiet=True):
-            scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during
+            scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during_option
             sent_by = (
                 pasteable_option("--reason", command.reason),
                 sender.cluster.cluster_flag,

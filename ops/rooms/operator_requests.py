@@ -68,8 +68,8 @@ def principal_retry_option(principal: Principal) -> str:
 class ReplyOptions(NamedTuple):
     """How to print a reply: the command that retries the request, the `--dir` or `--config` option, and the format."""
 
-    again: str
-    where: str
+    retry_command: str
+    cluster_option: str
     output: str
 
 
@@ -101,7 +101,7 @@ def send_and_print_reply(
         answer = Res(request.transaction_id, UNKNOWN, None, "interrupted while waiting for the servers")
         elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
     elapsed_ms = round(elapsed_us / 1_000, 1)
-    with report_outcome_if_stdout_fails(f"{_describe_outcome(answer)}; it is safe to retry: {options.again}"):
+    with report_outcome_if_stdout_fails(f"{_describe_outcome(answer)}; it is safe to retry: {options.retry_command}"):
         details = ReplyDetails({}, ())
         if exit_code == OK and details_of:
             details = details_of(answer.receipt)
@@ -109,7 +109,11 @@ def send_and_print_reply(
             details = ReplyDetails({}, explain(answer))
         if options.output == JSON:
             print_json(
-                {**_reply_json_fields(request, answer, options.again), **details.fields, "elapsed_ms": elapsed_ms}
+                {
+                    **_reply_json_fields(request, answer, options.retry_command),
+                    **details.fields,
+                    "elapsed_ms": elapsed_ms,
+                }
             )
         else:
             echo("\n".join((*_reply_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
@@ -204,12 +208,12 @@ def _reply_lines(
     if answer.receipt is not None:
         yield format_receipt(answer.receipt)
     if answer.status == UNKNOWN:
-        yield f"The command may have succeeded. It is safe to retry:\n  {options.again}"
+        yield f"The command may have succeeded. It is safe to retry:\n  {options.retry_command}"
     if answer.code in (NOT_REACHED, NOT_ACTIVE):
-        yield from unreachable_cluster_advice(options.where)
+        yield from unreachable_cluster_advice(options.cluster_option)
     if answer.code == NOT_LET_IN:
         yield "Allow this public key on the servers' machines (aulario keys allow). To find the key file, run:"
-        yield f"  aulario keys list {options.where}"
+        yield f"  aulario keys list {options.cluster_option}"
 
 
 def _is_more_than_plain_move(request: _Request) -> bool:

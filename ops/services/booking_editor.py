@@ -52,7 +52,7 @@ class BookingEditor:
     """
 
     def __init__(self, booking: BookingState, base: CorrectPlacements) -> None:
-        self.booking, self.base = booking, base
+        self.booking, self.base_command = booking, base
         self.key: SectionKey = booking.faculty_id, booking.transaction_id
 
     @property
@@ -96,7 +96,7 @@ class BookingEditor:
 
     def build_amendment(self, scope: CorrectionScope, **values: Any) -> CorrectPlacements:
         """Amend the booking on the dates of `scope`. `values` are fields of `Amendment`; None keeps a value."""
-        command = scope.apply_to_command(self.base, self.booking.calendar, amends=True)
+        command = scope.apply_to_command(self.base_command, self.booking.calendar, amends=True)
         return command._replace(amendments=(self.validate_amendment(Amendment(*self.key, **values), scope),))
 
     def validate_amendment(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
@@ -132,7 +132,7 @@ class BookingEditor:
         times = Amendment(*self.key, hours=amendment.hours, first=amendment.first, last=amendment.last)
         if calendar is None or not times.values or amendment.hours == ():
             return
-        command = scope.apply_to_command(self.base, calendar, amends=True)._replace(amendments=(times,))
+        command = scope.apply_to_command(self.base_command, calendar, amends=True)._replace(amendments=(times,))
         try:
             new = self.requirements_after(command)
         except InvalidCorrection:
@@ -177,7 +177,7 @@ class BookingEditor:
 
     def change_date_range(self, scope: CorrectionScope) -> CorrectPlacements:
         """Make the days of `scope` the series' own first and last day. A day that is over changes past meetings too."""
-        scope._replace(today=None).check(self.base.term, self.booking.calendar)
+        scope._replace(today=None).check(self.base_command.term, self.booking.calendar)
         first, last = (str(day) if day else None for day in (scope.first, scope.last))
         is_past = any(day and scope.today and day < scope.today for day in (scope.first, scope.last))
         remaining = scope._replace(first=None, last=None, hours=(), today=None if is_past else scope.today)
@@ -224,7 +224,7 @@ class BookingEditor:
             raise self.error("in_break", day=day, name=term_break.name)
 
     def _require_calendar_containing(self, day: date) -> TermCalendar:
-        CorrectionScope(day, day).check(self.base.term, self.booking.calendar)
+        CorrectionScope(day, day).check(self.base_command.term, self.booking.calendar)
         assert self.booking.calendar is not None, "the check refuses a term without dates"
         return self.booking.calendar
 
@@ -286,7 +286,7 @@ class BookingEditor:
         return self.build_exact_amend_command(new)._replace(changes=changes if room != destination else ())
 
     def build_exact_amend_command(self, new: Requirements) -> CorrectPlacements:
-        return self.base._replace(
+        return self.base_command._replace(
             amendments=(build_exact_amendment(self.key, self.booking.requirements, new),), exact=True
         )
 
@@ -376,7 +376,7 @@ class SelectedMeetings(NamedTuple):
     def _scoped_empty_correction(self) -> CorrectPlacements:
         day = str(self.occurrence.day)
         periods = self.scope.times.periods() if self._unselected_meetings_on_day() else None
-        return self.editor.base._replace(first=day, last="" if self.includes_later else day, at=periods)
+        return self.editor.base_command._replace(first=day, last="" if self.includes_later else day, at=periods)
 
     def _unselected_meetings_on_day(self) -> Times:
         times = NEVER

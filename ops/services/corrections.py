@@ -36,7 +36,7 @@ class CorrectionBuilder:
         is_open = term is not None and term.opened_seq <= self.seq
         self.query = PlacementQuery(history, base.term, self.seq) if is_open else None
         self.calendar = self.query.calendar if self.query else None
-        self.base = scope.apply_to_command(base, self.calendar)
+        self.base_command = scope.apply_to_command(base, self.calendar)
         self._scope, self.date_scope = scope, scope.resolve_times(self.calendar)
         offered = term.catalog_at(self.seq).current_rooms if term and is_open else ()
         self._parts_by_room = {room.id: frozenset(room.parts or (room.id,)) for room in offered}
@@ -63,7 +63,7 @@ class CorrectionBuilder:
 
     def move(self, room: str, destination: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
         """Move the occupants of a room to `destination` or, if that is None, to rooms that the servers choose."""
-        return self.base._replace(
+        return self.base_command._replace(
             changes=self._moves_out_of_room(room, destination and self.canonical_room_name(destination), meeting_at)
         )
 
@@ -72,14 +72,14 @@ class CorrectionBuilder:
             *self._moves_out_of_room(room, self.canonical_room_name(other)),
             *self._moves_out_of_room(other, self.canonical_room_name(room)),
         )
-        return self.base._replace(changes=changes)
+        return self.base_command._replace(changes=changes)
 
     def close(self, rooms: Sequence[str], *, move: bool) -> CorrectPlacements:
         changes = _moves_for_occupants(self.occupants(rooms), None) if move else ()
-        return self.base._replace(closes=tuple(map(self.canonical_room_name, rooms)), changes=changes)
+        return self.base_command._replace(closes=tuple(map(self.canonical_room_name, rooms)), changes=changes)
 
     def reopen(self, rooms: Sequence[str]) -> CorrectPlacements:
-        return self.base._replace(reopens=tuple(map(self.canonical_room_name, rooms)))
+        return self.base_command._replace(reopens=tuple(map(self.canonical_room_name, rooms)))
 
     def _moves_out_of_room(self, room: str, destination: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
         if occupants := self.occupants([room], meeting_at):
@@ -132,10 +132,10 @@ def sections_in_correction(
 
 
 class ConcurrentChange(NamedTuple):
-    """A section as a user saw it, and as someone else has left it since. `now` is None if it was released."""
+    """A section as a user saw it, and as someone else has left it. `current_section` is None if it was released."""
 
-    shown: PlacedSection
-    now: PlacedSection | None
+    shown_section: PlacedSection
+    current_section: PlacedSection | None
 
 
 def find_concurrent_changes(history: RequestHistory, command: CorrectPlacements, seq: int) -> list[ConcurrentChange]:
@@ -150,7 +150,8 @@ def find_concurrent_changes(history: RequestHistory, command: CorrectPlacements,
     return [
         pair
         for pair in pairs
-        if pair.now is None or _comparable_section_state(pair.shown) != _comparable_section_state(pair.now)
+        if pair.current_section is None
+        or _comparable_section_state(pair.shown_section) != _comparable_section_state(pair.current_section)
     ]
 
 

@@ -33,7 +33,7 @@ def moves_back_to_reopened_rooms(
     if corrections.query is None:
         return ()
     reopening = _Reopening(corrections, rooms)
-    bookings = corrections.history.revised_bookings(corrections.base.term, corrections.seq)
+    bookings = corrections.history.revised_bookings(corrections.base_command.term, corrections.seq)
     # Sections compete for the reopened times, and the first that was displaced returns first.
     bookings.sort(key=lambda booking: booking.revision_seqs[:1])
     return tuple(change for booking in bookings for change in reopening.changes_for_section(booking))
@@ -42,7 +42,7 @@ def moves_back_to_reopened_rooms(
 class _Reopening:
     def __init__(self, corrections: CorrectionBuilder, rooms: Sequence[str]) -> None:
         self._correction_builder, self._history, self._seq = corrections, corrections.history, corrections.seq
-        term = self._history.terms[corrections.base.term]
+        term = self._history.terms[corrections.base_command.term]
         self._room_ids = ids = term.catalog_at(self._seq).ids
         self._rooms = term.catalog_at(self._seq).rooms
         parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times

@@ -18,7 +18,7 @@ def diagnostics_in_words(diagnostics: Iterable[Diagnostic], translate: Translati
 
 def diagnostic_in_words(diagnostic: Diagnostic, translate: Translations) -> str:
     field_names = translate.table("lists.holds")
-    a, b, c = [*(field_names.get(value, value) for value in diagnostic.about), "", "", ""][:3]
+    a, b, c = [*(field_names.get(value, value) for value in diagnostic.values), "", "", ""][:3]
     sentence = translate(f"lists.remarks.{diagnostic.code}", a=a, b=b, c=c)
     if diagnostic.lines:
         lines = ", ".join(map(str, diagnostic.lines[:SHOWN_LINES]))

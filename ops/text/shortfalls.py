@@ -23,10 +23,10 @@ BLOCKERS_MAX: Final = 4
 
 
 class Blocker(NamedTuple):
-    """When a room was unavailable, and who had it. `request` is None if `who` names no request."""
+    """When a room was unavailable, and who had it. `request` is None if `occupant` names no request."""
 
     when: str
-    who: str
+    occupant: str
     request: int | None = None
 
 

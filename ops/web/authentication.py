@@ -79,7 +79,7 @@ class SignedInUser(NamedTuple):
 
     principal: Principal | None
     fingerprint: str
-    speaks_as: tuple[Principal, ...]
+    identities: tuple[Principal, ...]
     name: str | None = None
     other_keys: tuple[tuple[Principal, str], ...] = ()
     grant: Grant | None = None
@@ -105,12 +105,12 @@ class SignedInUser(NamedTuple):
     @property
     def operator(self) -> Principal | None:
         """The operator that this person may act as, or None."""
-        return next((identity for identity in self.speaks_as if identity.kind == "operator"), None)
+        return next((identity for identity in self.identities if identity.kind == "operator"), None)
 
     @property
     def is_requester(self) -> bool:
         """Whether this person may only ask for rooms. A requester has no other role."""
-        return REQUESTER in self.speaks_as
+        return REQUESTER in self.identities
 
     @property
     def owner(self) -> str:
@@ -134,8 +134,8 @@ class SignedInUser(NamedTuple):
         A faculty-wide program key covers each program.
         """
         faculty_id = identity.name.partition("/")[0]
-        return identity in self.speaks_as or (
-            identity.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.speaks_as
+        return identity in self.identities or (
+            identity.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.identities
         )
 
 
@@ -311,7 +311,7 @@ class UserSessions:
         held[REQUESTER] = ""  # this role depends on no key
         if creator is not None and self.grants.log.is_active:
             # A proxy's user may act as an operator whose secret key is on another machine.
-            remote = set(creator.speaks_as) - set(self.local_principals()) - held.keys()
+            remote = set(creator.identities) - set(self.local_principals()) - held.keys()
             held |= {owner: self._allowed_fingerprint(owner) for owner in remote}
         return {
             owner: held[owner] if owner in held else self.key_for_new_session(str(owner))[1] for owner in identities

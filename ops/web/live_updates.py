@@ -41,14 +41,14 @@ TURNS_MAX: Final = 8
 class Freshness(NamedTuple):
     """How up to date an application's data is.
 
-    `known_us` is the time as of which the data is known, in µs since the epoch, or None if it is current. `read` is the
-    progress from 0 to 1 while a long log is being read. `warnings` lists the translation keys of warnings to show on
-    every page.
+    `as_of_us` is the time as of which the data is known, in µs since the epoch, or None if it is current.
+    `read_progress` is the progress from 0 to 1 while a long log is being read. `warnings` lists the translation keys of
+    warnings to show on every page.
     """
 
     state: Literal["live", "reading", "silent"]
-    known_us: int | None = None
-    read: float | None = None
+    as_of_us: int | None = None
+    read_progress: float | None = None
     warnings: tuple[str, ...] = ()
 
 
@@ -162,8 +162,8 @@ class LiveUpdateHub:
 
 def freshness_to_dict(freshness: Freshness) -> Mapping[str, object]:
     """Convert a `Freshness` (how current the data is) to the `state` object used in templates and live updates."""
-    known_us = time.time_ns() // 1_000 if freshness.known_us is None else freshness.known_us
-    read = None if freshness.read is None else int(100 * freshness.read)
+    known_us = time.time_ns() // 1_000 if freshness.as_of_us is None else freshness.as_of_us
+    read = None if freshness.read_progress is None else int(100 * freshness.read_progress)
     return {"is": freshness.state, "clock": format_time_of_day(known_us), "read": read, "warnings": freshness.warnings}
 
 

@@ -52,14 +52,15 @@ _WORST_FIRST: Final = ("silent", "reading", "live")
 class NavigationEntry(NamedTuple):
     """A navigation link: its path and the translation key of its label.
 
-    `link` is the page below `path` that the entry opens, if that is not `path` itself. `is_for` selects the users who
-    can use the page; the menu of others leaves it out. `other_paths` are pages outside `path` that belong to the entry.
+    `link` is the page below `path` that the entry opens, if that is not `path` itself. `is_visible_to` selects the
+    users who can use the page; the menu of others leaves it out. `other_paths` are pages outside `path` that belong to
+    the entry.
     """
 
     path: str
     text: str
     link: str = ""
-    is_for: Callable[[SignedInUser], bool] = lambda _person: True
+    is_visible_to: Callable[[SignedInUser], bool] = lambda _person: True
     other_paths: tuple[str, ...] = ()
     is_button: bool = False
 
@@ -68,13 +69,13 @@ class NavigationEntry(NamedTuple):
 class WebApp:
     """The pages of one application.
 
-    folder       contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
-    running      context manager entered before the first request is served and exited after the last
-    search       path of a search page that takes `?q=`, for the field in the header
-    read_seq     returns the sequence number of the last event that the pages reflect
-    own_people   path prefix under which this application does its own authentication
-    public       path under which its pages need no sign-in
-    api          serves everything under /api, without sessions
+    folder                   contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
+    lifespan                 context manager entered before the first request is served and exited after the last
+    search_path              path of a search page that takes `?q=`, for the field in the header
+    read_seq                 returns the sequence number of the last event that the pages reflect
+    own_authentication_path  path prefix under which this application does its own authentication
+    public_path              path under which its pages need no sign-in
+    api                      serves everything under /api, without sessions
 
     Requesters get `requester_routes` and `requester_navigation` instead of `routes` and `navigation`.
     """
@@ -83,13 +84,13 @@ class WebApp:
     folder: Path
     routes: Sequence[BaseRoute]
     navigation: Sequence[NavigationEntry] = ()
-    running: Callable[[LiveUpdateHub], AbstractAsyncContextManager[None]] | None = None
+    lifespan: Callable[[LiveUpdateHub], AbstractAsyncContextManager[None]] | None = None
     freshness: Callable[[], Freshness] | None = None
     read_seq: Callable[[], int] | None = None
-    search: str | None = None
-    own_people: str | None = None
+    search_path: str | None = None
+    own_authentication_path: str | None = None
     api: ASGIApp | None = None
-    public: str | None = None
+    public_path: str | None = None
     requester_routes: Sequence[BaseRoute] = ()
     requester_navigation: Sequence[NavigationEntry] = ()
 
@@ -98,8 +99,8 @@ class WebApp:
 class SiteContext:
     """State shared by all pages, available as `request.app.state.site`."""
 
-    parts: Sequence[WebApp]
-    people: UserSessions
+    apps: Sequence[WebApp]
+    sessions: UserSessions
     hub: LiveUpdateHub = field(init=False)
     templates: Environment = field(init=False)
     # Separate pools, so that no page waits for a download.
@@ -109,12 +110,12 @@ class SiteContext:
     def __post_init__(self) -> None:
         object.__setattr__(self, "hub", LiveUpdateHub(self.freshness))
         object.__setattr__(
-            self, "templates", _template_environment(tuple((part.name, part.folder) for part in self.parts))
+            self, "templates", _template_environment(tuple((part.name, part.folder) for part in self.apps))
         )
 
     def freshness(self) -> Freshness:
         """Return how current the pages' data is: the state of the most outdated application, with all warnings."""
-        states = [part.freshness() for part in self.parts if part.freshness is not None]
+        states = [part.freshness() for part in self.apps if part.freshness is not None]
         worst = min(states, key=lambda freshness: _WORST_FIRST.index(freshness.state), default=LIVE)
         return worst._replace(warnings=tuple(warning for state in states for warning in state.warnings))
 
@@ -124,8 +125,8 @@ def build_asgi_app(
 ) -> tuple[ASGIApp, LiveUpdateHub]:
     """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
     site = SiteContext(parts, people)
-    exempt_prefixes = [part.own_people for part in parts if part.own_people]
-    exempt_prefixes += [f"{part.public}/" for part in parts if part.public]
+    exempt_prefixes = [part.own_authentication_path for part in parts if part.own_authentication_path]
+    exempt_prefixes += [f"{part.public_path}/" for part in parts if part.public_path]
     requester_routes: list[BaseRoute] = [Route("/", _redirect_home), Route(sessions.LASTS, sessions.check_session)]
     requester_routes += [route for part in parts for route in part.requester_routes]
     app = Starlette(
@@ -198,16 +199,16 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "language": texts.language,
         "languages": LANGUAGES,
         "here": sessions.path_and_query(request.url),
-        "search_path": next((part.search for part in site.parts if part.search), None),
+        "search_path": next((part.search_path for part in site.apps if part.search_path), None),
     }
     return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 
 
 def _navigation_entries(request: Request) -> list[NavigationEntry]:
-    parts, person = get_site_context(request).parts, current_user(request)
+    parts, person = get_site_context(request).apps, current_user(request)
     if is_requester(request):
         return [entry for part in parts for entry in part.requester_navigation]
-    entries = [entry for part in parts for entry in part.navigation if person and entry.is_for(person)]
+    entries = [entry for part in parts for entry in part.navigation if person and entry.is_visible_to(person)]
     return sorted(entries, key=lambda entry: entry.is_button)
 
 
@@ -268,11 +269,11 @@ def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environm
 @asynccontextmanager
 async def _lifespan(app: Starlette) -> AsyncIterator[None]:
     site: SiteContext = app.state.site
-    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants_to_primary(site.people.grants))]
+    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants_to_primary(site.sessions.grants))]
     async with AsyncExitStack() as stack:
-        for part in site.parts:
-            if part.running is not None:
-                await stack.enter_async_context(part.running(site.hub))
+        for part in site.apps:
+            if part.lifespan is not None:
+                await stack.enter_async_context(part.lifespan(site.hub))
         yield
     for task in tasks:
         task.cancel()
@@ -300,7 +301,7 @@ async def _stream_live_updates(websocket: WebSocket) -> None:
         with suppress(UpdatesMissed):
             async with aclosing(site.hub.frames_after(websocket.query_params.get("from", ""))) as frames:
                 async for frame in frames:
-                    if person is None or not site.people.is_session_valid(person):
+                    if person is None or not site.sessions.is_session_valid(person):
                         break
                     await websocket.send_text(frame)
         await websocket.close(LOAD_ANEW)

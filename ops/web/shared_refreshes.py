@@ -76,7 +76,7 @@ class SharedRefreshMiddleware:
             scope["path"],
             scope["query_string"],
             preferred_language(request),
-            person.speaks_as,
+            person.identities,
         )
 
     async def _render_view(self, scope: Scope, view: _RenderingKey) -> list[Message]:

@@ -48,7 +48,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
         [Section(**fields) for fields in rows], writer.term, faculties, TermDetails()
     ).parsed_file
     assert [request[1:7] for request in from_rows.requests] == [
-        request[1:7] for request in from_file.with_combined_sections(from_file.combinable).requests
+        request[1:7] for request in from_file.with_combined_sections(from_file.combinable_listings).requests
     ]
     printed = api.run("request", "--file", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
     by_file = {result["line"] - 2: result for result in map(json.loads, printed.splitlines())}
@@ -157,7 +157,7 @@ def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_impo
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])
 def test_rows_with_unparseable_times_create_no_requests(hours):
     parsed = parse_section_list([Section(1, "Art", text, group="A") for text in hours], "t", {1: "Arts"}, TermDetails())
-    assert not parsed.parsed_file.requests and len(parsed.parsed_file.left_out) == len(hours)
+    assert not parsed.parsed_file.requests and len(parsed.parsed_file.skipped_rows) == len(hours)
 
 
 def test_identical_calls_share_one_running_import_and_at_most_four_imports_run(monkeypatch):
@@ -221,7 +221,9 @@ def test_a_queued_import_sends_nothing_after_its_token_is_revoked(api, writer):
     async def scenario():
         follower = LogFollower(api.cluster.config)
         call = Call(ApiContext(api.cluster.config, api.directory, follower), None, token)
-        await SectionImport(call, writer.term, [Section(1, "Art", "Mo 8-10")], {1}, keeps=False, is_preview=False).run()
+        await SectionImport(
+            call, writer.term, [Section(1, "Art", "Mo 8-10")], {1}, keeps_existing=False, is_preview=False
+        ).run()
 
     token = api.tokens.authenticate(writer.token)
     api.tokens.revoke(token)

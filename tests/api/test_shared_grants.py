@@ -233,7 +233,7 @@ def test_proxy_user_loses_a_role_whose_key_was_revoked_on_another_machine(api, t
     def roles():
         api.wait_for_newest_event()
         return list(
-            map(str, UserSessions(config, tmp_path, open_grant_log(config)).user_for_proxy_name("ana").speaks_as)
+            map(str, UserSessions(config, tmp_path, open_grant_log(config)).user_for_proxy_name("ana").identities)
         )
 
     assert roles()[0] == owner

@@ -20,7 +20,7 @@ from nodes.config.mail import MailConfig
 PAGE: Final = Path(__file__).parents[2] / "docs/reference/configuration.md"
 ROOT: Final = Path("/")
 DEFAULT: Final = load(None, {}, {}, root=ROOT)
-TIMING_RANGE: Final = schema.TIMING["grace_ms"].values
+TIMING_RANGE: Final = schema.TIMING["grace_ms"].allowed_values
 """The range of all timing values, which the page states once above their table."""
 
 _WEB_DEFAULTS: Final = {
@@ -55,7 +55,7 @@ def _top() -> str:
 def _timing() -> str:
     profiles = {name: {"profile": name, **asdict(timing)} for name, timing in PROFILES.items()}
     keys = {
-        name: key._replace(values=_order(name)) if key.values == TIMING_RANGE else key
+        name: key._replace(allowed_values=_order(name)) if key.allowed_values == TIMING_RANGE else key
         for name, key in schema.TIMING.items()
     }
     heads = " | ".join(f"`{name}`" for name in profiles)
@@ -135,7 +135,7 @@ def _format_value(value: object) -> str:
 
 def _table(default_heads: str, keys: Mapping[str, schema.ConfigKey], default: Callable[[str], str]) -> str:
     head = f"| key | {default_heads} | values | meaning |"
-    rows = (f"| `{name}` | {default(name)} | {key.values} | {key.means} |" for name, key in keys.items())
+    rows = (f"| `{name}` | {default(name)} | {key.allowed_values} | {key.description} |" for name, key in keys.items())
     return "\n".join([head, "|---" * (head.count("|") - 1) + "|", *rows, ""])
 
 

@@ -42,13 +42,13 @@ class Flap:
 
         def toggle_links() -> bool:
             is_cut = int((time.monotonic() - started_s) * 1_000 / self.every_ms) % 2 == 0
-            context.lab.block_links(links if is_cut else ())
+            context.environment.block_links(links if is_cut else ())
             return True
 
         try:
             yield toggle_links
         finally:
-            context.lab.block_links(())
+            context.environment.block_links(())
 
 
 @dataclass(slots=True, frozen=True)
@@ -60,7 +60,7 @@ class Impair:
     @contextmanager
     def inject(self, context: FaultContext) -> Iterator[IsOver]:
         """Impair all links during the block."""
-        lab = context.lab
+        lab = context.environment
         assert isinstance(lab, PacketLab)
         lab.impair(self.impairment)
         try:
@@ -79,7 +79,7 @@ class ClockJump:
     @contextmanager
     def inject(self, context: FaultContext) -> Iterator[IsOver]:
         """Shift the process's wall clock during the block."""
-        directory, process = context.lab.config.witness.data.parent, context.process_with_role(self.role)
+        directory, process = context.environment.config.witness.data.parent, context.process_with_role(self.role)
         set_clock(directory, process, self.ahead_s)
         try:
             yield lambda: True
@@ -103,7 +103,7 @@ class KillAtCall:
             raise UnsupportedHost("killing at a system call requires strace: apt-get install strace")
         name = context.process_with_role(self.role)
         pid = context.cluster.supervisor.pids()[name]
-        injection = f"inject={self.call}:signal=KILL:when={context.drawn.randint(1, CALLS_MAX)}"
+        injection = f"inject={self.call}:signal=KILL:when={context.rng.randint(1, CALLS_MAX)}"
         trace_options = ("-e", f"trace={self.call}", "-e", injection, "-p", str(pid))
         command = ["strace", "-f", "-qq", "-o", "/dev/null", *trace_options]
         with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as strace:

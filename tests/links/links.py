@@ -142,7 +142,7 @@ def _receive_series(connection: Connection, topology: FaultScenario, child: Base
 
 def _longest_ms(topology: FaultScenario) -> int:
     """Return the longest intended duration of the topology's faults."""
-    return max((topology.hold_ms, *(fault.most_ms for fault in topology.faults if isinstance(fault, PauseProcess))))
+    return max((topology.hold_ms, *(fault.max_ms for fault in topology.faults if isinstance(fault, PauseProcess))))
 
 
 def _print_progress(series: Series) -> None:

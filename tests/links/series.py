@@ -26,7 +26,7 @@ NAME: Final = "links"
 FACULTIES: Final = 2
 """One faculty uses the async pattern, the other lbb."""
 
-CLIENTS: Final = ClientCounts(programs=2, clients=1, beside_servers=1, window=4, rest_ms=50)
+CLIENTS: Final = ClientCounts(programs=2, clients=1, clients_per_server=1, in_flight_per_client=4, pause_ms=50)
 
 
 @dataclass(slots=True)

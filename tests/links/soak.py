@@ -40,7 +40,7 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
     Example:
       python -m tests.links.soak --seconds 300 -o json
     """
-    client_counts = ClientCounts(PROGRAMS, clients, beside_servers=0, window=WINDOW)
+    client_counts = ClientCounts(PROGRAMS, clients, clients_per_server=0, in_flight_per_client=WINDOW)
     with (
         scratch_directory("soak") as scratch,
         direct_link_environment(scratch.path, profile, FACULTIES) as lab,

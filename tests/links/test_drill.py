@@ -93,6 +93,6 @@ def test_drill_waits_for_a_dropped_backup_to_rejoin_before_injecting_a_fault() -
                     wait_for(lambda: highest_epoch(lab.config) > initial_scene.epoch, "the backup has dropped out")
                 return 0
 
-        with run_load_generators(lab, ClientCounts(1, 1, 0, 1, rest_ms=50), seed=1) as loads:
+        with run_load_generators(lab, ClientCounts(1, 1, 0, 1, pause_ms=50), seed=1) as loads:
             scene = prepare_fault_context_under_load(lab, cluster, RestartDuringDelay(), loads, (0, 0))
             assert scene.epoch >= initial_scene.epoch + 2, "the backup must have left and joined again"

@@ -109,7 +109,7 @@ def _behavior_problems(
     """Yield each difference between the expected and the observed behavior."""
     expected, epochs = topology.expected, verdict.epochs
     epoch_changes = [(epoch.cause, epoch.primary) for epoch in epochs]
-    if not timeline.was_seen:
+    if not timeline.behaved_as_expected:
         yield f"not seen within {SEEN_WITHIN_S:g} s: {expected.value}"
     if (expected is ExpectedBehavior.UNDISTURBED and epochs) or (
         expected is ExpectedBehavior.WAITS and timeline.epoch > scene.epoch

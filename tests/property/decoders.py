@@ -100,7 +100,7 @@ def _messages_fault(
 def _refusal_fault(message: Malformed, encoding: Encoding) -> str | None:
     """Check that a refused message is counted under a known reason or gets a reply that clients can decode."""
     if isinstance(message, DroppedMessage):
-        return None if message.why in wire.WHYS else f"there is no counter for {message.why!r}"
+        return None if message.why in wire.WHYS else f"there is no counter for {message.WHY!r}"
     answer = message.as_res()
     decoded_answers = wire.decode_answers(wire.encode(answer, encoding)).messages
     if message.transaction_id == "":  # a program's request needs no id

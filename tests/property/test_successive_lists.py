@@ -211,7 +211,7 @@ class Story:
             self.check_row(name, row, result, before, after, is_unchanged=self.sent.get(name) == sent)
             self.check_exceptions(result, previewed, before, after)
             self.sent[name] = sent if result.status == ACCEPTED else None
-        reported = {result.transaction_id for result in (*report.rows, *report.missing)}
+        reported = {result.transaction_id for result in (*report.rows, *report.missing_bookings)}
         reported |= {booking.transaction_id for row in preview.rows if row.conflict for booking in row.former}
         reported |= {booking.transaction_id for booking in preview.unlisted}
         for transaction_id, section in after.items():

@@ -30,7 +30,7 @@ print(json.dumps([module.Requirements._fields[-1], fingerprints()]))
 def fingerprints():
     """Return the digests of each stored log's state, export and history, and the ids of imported rows."""
     imported = read_requests(ROWS, "2026-2", {1: "F"}, faculty_id=1)
-    rows = (*imported.requests, *imported.with_combined_sections(imported.combinable).requests)
+    rows = (*imported.requests, *imported.with_combined_sections(imported.combinable_listings).requests)
     values = {"ids": [row.transaction_id for row in rows]}
     for name in stored_log_names():
         history = RequestHistory()

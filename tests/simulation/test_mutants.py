@@ -100,9 +100,9 @@ def test_mutant_search_reports_the_first_seed_that_detects_the_mutant(jobs: int)
         (result,) = search_for_mutants(
             pool, ["joining early"], [LEDGER, ROOMS], range(schedule.seed + 60), progress_reports.append
         )
-    assert result.seeded is not None
-    assert result.seeded.where == schedule
-    assert (result.seeded.invariant, progress_reports, result.is_undetected) == ("I4", [1], False)
+    assert result.seeded_failure is not None
+    assert result.seeded_failure.schedule == schedule
+    assert (result.seeded_failure.invariant, progress_reports, result.is_undetected) == ("I4", [1], False)
 
 
 @pytest.mark.prove
@@ -127,6 +127,6 @@ def test_search_reports_directed_schedules_separately_from_seeds() -> None:
         (result,) = search_for_mutants(
             pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None
         )
-    assert result.seeded is None
+    assert result.seeded_failure is None
     assert {"pending given up without asking", "read without the lease of pending"} == set(result.to_row()["directed"])
     assert not result.is_undetected

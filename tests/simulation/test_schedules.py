@@ -94,7 +94,7 @@ def test_same_seed_gives_the_same_trace_and_outcome(load: str) -> None:
 
 def test_different_seed_or_draw_gives_a_different_trace() -> None:
     traces: set[tuple[str, ...]] = set()
-    for schedule in (SeededSchedule(LEDGER, 0), SeededSchedule(LEDGER, 1), SeededSchedule(LEDGER, 0, draw=1)):
+    for schedule in (SeededSchedule(LEDGER, 0), SeededSchedule(LEDGER, 1), SeededSchedule(LEDGER, 0, network_seed=1)):
         trace: list[str] = []
         run_schedule(schedule, trace)
         traces.add(tuple(trace))

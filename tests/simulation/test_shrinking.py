@@ -39,9 +39,9 @@ def test_shrunk_schedule_violates_the_same_invariant_with_fewer_faults(mutant: s
     original_run, shrunk_run = result.before, result.after
     assert original_run.failure is not None and shrunk_run.failure is not None
     assert shrunk_run.failure.invariant == original_run.failure.invariant
-    assert len(shrunk_run.struck) < len(original_run.struck)
+    assert len(shrunk_run.fault_numbers) < len(original_run.fault_numbers)
     assert len(shrunk_run.trace) < 60
-    assert shrunk_run.trace[-1] == f"VIOLATION {shrunk_run.failure.sentence}"
+    assert shrunk_run.trace[-1] == f"VIOLATION {shrunk_run.failure.message}"
     assert result.runs <= 100
     assert run_with_trace(shrunk_run.schedule, mutant) == shrunk_run
 
@@ -93,11 +93,11 @@ def test_passing_schedule_cannot_be_shrunk() -> None:
 def test_omitting_a_fault_keeps_the_kind_and_time_of_the_other_faults() -> None:
     def faults(schedule_run: ScheduleRun) -> dict[int, str]:
         lines = [line for line in schedule_run.trace if "that was fault" in line]
-        return dict(zip(schedule_run.struck, lines, strict=True))
+        return dict(zip(schedule_run.fault_numbers, lines, strict=True))
 
     full_run = run_with_trace(SeededSchedule(LEDGER, 7), None)
-    omitted_fault = full_run.struck[1]
-    reduced_run = run_with_trace(SeededSchedule(LEDGER, 7, without=frozenset({omitted_fault})), None)
+    omitted_fault = full_run.fault_numbers[1]
+    reduced_run = run_with_trace(SeededSchedule(LEDGER, 7, skipped_faults=frozenset({omitted_fault})), None)
     in_both = faults(full_run).keys() & faults(reduced_run).keys()
     assert omitted_fault not in in_both
     assert max(in_both) > omitted_fault
@@ -110,5 +110,5 @@ def test_disabled_fault_rates_cause_no_loss_duplication_or_stall() -> None:
 
 
 def _fault_counts(seed: int, calm: frozenset[str]) -> dict[str, int]:
-    counts = run_schedule(SeededSchedule(LEDGER, seed, calm=calm)).counts
+    counts = run_schedule(SeededSchedule(LEDGER, seed, zeroed_rates=calm)).counts
     return {name: counts[name] for name in ("lost", "duplicated", "fsync stall")}

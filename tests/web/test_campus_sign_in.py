@@ -276,9 +276,9 @@ def test_configured_users_get_their_principals_and_other_users_get_none(director
     people = UserSessions(config_in_force(directory), directory)
     luis = people.user_for_proxy_name("luis@example.edu")
     assert (luis.may_act_as(faculty(1)), luis.may_act_as(faculty(2))) == (True, False)
-    assert people.user_for_proxy_name("eva@example.edu").speaks_as == ()
-    assert people.user_for_proxy_name("Luis@Example.edu").speaks_as == luis.speaks_as
-    assert people.user_for_proxy_name("José").speaks_as == ()  # another account in a password file
+    assert people.user_for_proxy_name("eva@example.edu").identities == ()
+    assert people.user_for_proxy_name("Luis@Example.edu").identities == luis.identities
+    assert people.user_for_proxy_name("José").identities == ()  # another account in a password file
 
 
 @pytest.mark.parametrize(

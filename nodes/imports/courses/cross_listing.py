@@ -51,12 +51,12 @@ def find_cross_listed_groups(
     table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
 ) -> list[SectionGroup]:
     """Return the groups of cross-listed sections."""
-    clues = _CrossListingClues(table, sections, _listed_rooms(table, sections, term.cross_listed, room_finder))
+    clues = _CrossListingClues(table, sections, _listed_rooms(table, sections, term.cross_listed_sections, room_finder))
     capacities = _room_capacities(term.catalog)
     if not any(clues.rooms) and not any(clues.cells):
         return []
     by_times = defaultdict[object, list[int]](list)
-    for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed for section in sections):
+    for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed_row for section in sections):
         # Exact dates are left out, so that a file yields the same groups and ids as in earlier releases.
         by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
     groups = []
@@ -85,7 +85,7 @@ def cross_listing_columns(table: DetectedTable) -> list[int]:
 
 
 def _section_name(section: ImportedSection) -> str:
-    return section_name(section.parsed.program, (section.parsed.fit or ANY).group)
+    return section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
 
 
 @lru_cache(maxsize=4_096)
@@ -170,7 +170,7 @@ class _CrossListingClues:
 
         courses = defaultdict[str, list[int]](list)
         for index in indexes if by_word else ():
-            courses[self._sections[index].parsed.program].append(index)
+            courses[self._sections[index].parsed_row.program].append(index)
         for course, members in courses.items():
             if len(members) == 1:
                 key = _match_key(course)

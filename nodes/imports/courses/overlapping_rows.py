@@ -29,7 +29,7 @@ def merge_overlaps(
     result, merged_rows = list[ImportedSection](), list[Row]()
     positions: dict[object, list[int]] = {}
     for section in sections:
-        has_name = (section.parsed.fit or ANY).group or section.crn
+        has_name = (section.parsed_row.requirements or ANY).group or section.crn
         earlier_positions = positions.setdefault(values_without_times(section), []) if has_name else []
         overlapping = [position for position in earlier_positions if _sections_overlap(result[position], section)]
         for position in overlapping:
@@ -47,7 +47,7 @@ def merge_overlaps(
 
 
 def _sections_overlap(first: ImportedSection, second: ImportedSection) -> bool:
-    one, other = first.parsed.fit or ANY, second.parsed.fit or ANY
+    one, other = first.parsed_row.requirements or ANY, second.parsed_row.requirements or ANY
     if one.weeks and other.weeks:
         share_weeks = bool(one.weeks & other.weeks)
     else:  # an exam may take place at the hours of its class, after the last week of classes
@@ -57,12 +57,14 @@ def _sections_overlap(first: ImportedSection, second: ImportedSection) -> bool:
 
 def _merge(first: ImportedSection, second: ImportedSection) -> ImportedSection | None:
     """Return one section with the meetings of both, or None if one request cannot hold them."""
-    one, other = first.parsed.fit or ANY, second.parsed.fit or ANY
+    one, other = first.parsed_row.requirements or ANY, second.parsed_row.requirements or ANY
     hours = _union(one.hours, other.hours)
     if not are_valid_hours(hours) or not are_similar_weeks(one.weeks, other.weeks):
         return None
-    parsed_row = first.parsed._replace(fit=one._replace(hours=hours, weeks=one.weeks | other.weeks))
-    return first._replace(rows=first.rows + second.rows, parsed=parsed_row, typed=f"{first.typed}; {second.typed}")
+    parsed_row = first.parsed_row._replace(requirements=one._replace(hours=hours, weeks=one.weeks | other.weeks))
+    return first._replace(
+        rows=first.rows + second.rows, parsed_row=parsed_row, times_text=f"{first.times_text}; {second.times_text}"
+    )
 
 
 def _union(one: Hours, other: Hours) -> Hours:

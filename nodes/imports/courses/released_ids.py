@@ -48,12 +48,14 @@ def with_older_release_ids(
     sections: Sequence[ImportedSection], released_sections: Sequence[ImportedSection], builder: RequestBuilder
 ) -> Sequence[ImportedSection]:
     """Give each section the id of a released section with which it shares a row, preferably an equal one."""
-    ids = [builder.next_id(section.rows, section.parsed) for section in released_sections]
+    ids = [builder.next_id(section.rows, section.parsed_row) for section in released_sections]
     position_of = {id(row): position for position, section in enumerate(released_sections) for row in section.rows}
     result, taken = [], set[int]()
     for section in sections:
         positions = sorted({position_of[id(row)] for row in section.rows if id(row) in position_of} - taken)
-        equal_positions = [position for position in positions if released_sections[position].parsed == section.parsed]
+        equal_positions = [
+            position for position in positions if released_sections[position].parsed_row == section.parsed_row
+        ]
         for position in (equal_positions or positions)[:1]:
             taken.add(position)
             section = section._replace(transaction_id=ids[position])

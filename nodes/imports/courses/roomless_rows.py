@@ -75,7 +75,7 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
     reason_of, rows = cache_by_cells(clues.indexes, clues.reason_no_room_is_needed), []
     for row in table.rows:
         if reason := reason_of(row):
-            notes.add(reason.code, *reason.about, rows=[row])
+            notes.add(reason.code, *reason.values, rows=[row])
         else:
             rows.append(row)
     return rows

@@ -49,15 +49,15 @@ class ImportedSection(NamedTuple):
     """The request built from one or more rows of a section.
 
     rows: All of its rows, including duplicates. The first one is the row at which the section is listed.
-    typed: The original text of its meeting times.
+    times_text: The original text of its meeting times.
     crn: Its registration number, if the file has a column for those.
     rooms: The rooms that its rows name, if rows in different rooms are kept apart.
     transaction_id: The id that earlier releases derived from its rows, or "" if they read them in the same way.
     """
 
     rows: tuple[Row, ...]
-    parsed: ParsedRequestRow
-    typed: str
+    parsed_row: ParsedRequestRow
+    times_text: str
     crn: str = ""
     rooms: Sequence[str] = ()
     transaction_id: str = ""
@@ -68,7 +68,7 @@ class ImportedSection(NamedTuple):
 
 
 class SkippedRow(NamedTuple):
-    """A row that is excluded from the import, with its original cell text and the reasons (`why`).
+    """A row that is excluded from the import, with its original cell text and the reasons (`reasons`).
 
     `faculty_id` is None if the row names no known faculty.
     """
@@ -77,8 +77,8 @@ class SkippedRow(NamedTuple):
     program: str
     group: str
     seats: str
-    typed: str
-    why: Sequence[Diagnostic]
+    times_text: str
+    reasons: Sequence[Diagnostic]
     faculty_id: int | None = None
 
 
@@ -117,7 +117,7 @@ def read_sections(
     sections, left_out = list[ImportedSection](), list[SkippedRow]()
     for rows in [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser):
         row = rows[0]
-        times_text, group, problems = times_parser.typed(row), clean_text(table.cell(row, GROUP)), Diagnostics()
+        times_text, group, problems = times_parser.times_text(row), clean_text(table.cell(row, GROUP)), Diagnostics()
         has_failed_times = not times_text and _has_failed_times(table, row)
         unreadable_time = "" if has_failed_times else _find_unreadable_time(table, times_parser, row)
         if not (times_text or has_failed_times or unreadable_time):
@@ -133,7 +133,7 @@ def read_sections(
         elif parsed_row is None and times_text and table.is_blank(row, PROGRAM):
             row_parser.notes.add("nameless_meeting", rows=rows)  # often a further meeting of the section above
         elif parsed_row is not None:
-            requirements = Requirements(*(parsed_row.fit or ANY)[:3], schedule[0], group, schedule[1])
+            requirements = Requirements(*(parsed_row.requirements or ANY)[:3], schedule[0], group, schedule[1])
             parsed_row = ParsedRequestRow(*parsed_row[:-1], requirements)
             rooms = () if rooms_of is None else rooms_of(rows)
             sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN), rooms))
@@ -202,7 +202,7 @@ def _find_unreadable_time(table: DetectedTable, times_parser: RowTimesParser, ro
 def _has_failed_times(table: DetectedTable, row: Row) -> bool:
     indexes = table.column_indexes(HOURS, DAYS, FROM, UNTIL, *WEEKDAYS)
     return table.may_be_damaged(row) and any(
-        (row.marks.get(index) or detect_spreadsheet_conversion(cell_at(row, index))) in ("error", "formula")
+        (row.cell_types.get(index) or detect_spreadsheet_conversion(cell_at(row, index))) in ("error", "formula")
         for index in indexes
     )
 
@@ -218,11 +218,17 @@ def _exclude_incomplete_sections(
 
     incomplete = {key for excluded_row in left_out if (key := section_of(*excluded_row[:3]))[-1]}
     for section in sections:
-        row, program, group = section.first_row, section.parsed.program, (section.parsed.fit or ANY).group
+        row, program, group = (
+            section.first_row,
+            section.parsed_row.program,
+            (section.parsed_row.requirements or ANY).group,
+        )
         if incomplete and section_of(row, program, group) in incomplete:
             errors = [Diagnostic("unclear_group", (), (row.line,), row.sheet)]
             seats = table.cell(row, SEATS)
-            left_out.append(SkippedRow(row, program, group, seats, section.typed, errors, section.parsed.faculty_id))
+            left_out.append(
+                SkippedRow(row, program, group, seats, section.times_text, errors, section.parsed_row.faculty_id)
+            )
         else:
             yield section
 
@@ -251,35 +257,37 @@ def _parse_schedule(
     try:
         return times_parser.hours(row), weeks.weeks(row)
     except TimeParseError as incomplete:
-        problems.add(incomplete.diagnostic.code, *incomplete.diagnostic.about, rows=[row])
+        problems.add(incomplete.diagnostic.code, *incomplete.diagnostic.values, rows=[row])
         return (), 0
 
 
 def values_without_times(section: ImportedSection) -> tuple[object, ...]:
     """Return the values in which the rows of one section agree."""
-    fit = section.parsed.fit or ANY
-    return section.parsed[:-1], fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms
+    fit = section.parsed_row.requirements or ANY
+    return section.parsed_row[:-1], fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms
 
 
 def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
     """Merge rows that differ only in their weeks into the first such row: some files have one row per date."""
     merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
-        requirements = section.parsed.fit or ANY
+        requirements = section.parsed_row.requirements or ANY
         if not requirements.weeks:
             merged_sections[id(section)] = section
             continue
         for variant in count():
             key = values_without_times(section), requirements.hours, variant
             first = merged_sections.setdefault(key, section)
-            previous_weeks = (first.parsed.fit or ANY).weeks
+            previous_weeks = (first.parsed_row.requirements or ANY).weeks
             if first is section:
                 break
             if (requirements.group or section.crn or not previous_weeks & requirements.weeks) and are_valid_weeks(
                 previous_weeks | requirements.weeks
             ):
-                parsed_row = first.parsed._replace(fit=requirements._replace(weeks=previous_weeks | requirements.weeks))
-                merged_sections[key] = first._replace(rows=first.rows + section.rows, parsed=parsed_row)
+                parsed_row = first.parsed_row._replace(
+                    requirements=requirements._replace(weeks=previous_weeks | requirements.weeks)
+                )
+                merged_sections[key] = first._replace(rows=first.rows + section.rows, parsed_row=parsed_row)
                 break
     return list(merged_sections.values())
 
@@ -292,7 +300,7 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
     """
     merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
-        requirements = section.parsed.fit or ANY
+        requirements = section.parsed_row.requirements or ANY
         if not requirements.group and not section.crn:
             merged_sections[id(section)] = section
             continue
@@ -302,19 +310,21 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
             if first is None:
                 merged_sections[key] = section
                 break
-            previous_requirements = first.parsed.fit or ANY
+            previous_requirements = first.parsed_row.requirements or ANY
             hours = sorted_hours(chain(meetings(previous_requirements.hours), meetings(requirements.hours)))
             if (hours, requirements.weeks) == (previous_requirements.hours, previous_requirements.weeks):
                 notes.add("equal", rows=[section.first_row])
                 merged_sections[key] = first._replace(rows=first.rows + section.rows)
                 break
             if are_valid_hours(hours) and are_similar_weeks(previous_requirements.weeks, requirements.weeks):
-                parsed_row = first.parsed._replace(
-                    fit=requirements._replace(hours=hours, weeks=previous_requirements.weeks | requirements.weeks)
+                parsed_row = first.parsed_row._replace(
+                    requirements=requirements._replace(
+                        hours=hours, weeks=previous_requirements.weeks | requirements.weeks
+                    )
                 )
-                times_text = f"{first.typed}; {section.typed}"
+                times_text = f"{first.times_text}; {section.times_text}"
                 merged_sections[key] = first._replace(
-                    rows=first.rows + section.rows, parsed=parsed_row, typed=times_text
+                    rows=first.rows + section.rows, parsed_row=parsed_row, times_text=times_text
                 )
                 break
     return list(merged_sections.values())

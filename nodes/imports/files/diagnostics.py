@@ -181,18 +181,18 @@ DURATION_OPTION: Final = "--duration MINUTES"
 
 
 class Diagnostic(NamedTuple):
-    """An import note or error: a `code` from `SENTENCES` and the values for its placeholders (`about`).
+    """An import note or error: a `code` from `SENTENCES` and the values for its placeholders (`values`).
 
     `lines` are the affected lines of the file or rows of the sheet. `sheet` is set only if several sheets are read.
     """
 
     code: str
-    about: tuple[str, ...] = ()
+    values: tuple[str, ...] = ()
     lines: tuple[int, ...] = ()
     sheet: str | None = None
 
     def __str__(self) -> str:
-        sentence = SENTENCES[self.code].format(*self.about)
+        sentence = SENTENCES[self.code].format(*self.values)
         location = [] if self.sheet is None else [f"sheet {self.sheet}"]
         if self.lines:
             location.append(_format_lines(self.lines))

@@ -41,17 +41,17 @@ Place = tuple[int, int]
 class SheetDetails:
     """The details of one sheet.
 
-    merged: The first and last cell of each merged range.
-    unevaluated: Formula cells without a cached result.
+    merged_ranges: The first and last cell of each merged range.
+    unevaluated_cells: Formula cells without a cached result.
     errors: The text of each error cell, such as `#N/A`.
-    hidden: The hidden rows, zero-based.
+    hidden_rows: The hidden rows, zero-based.
     formats: The number format of each cell that has one (XLSX), or the text that the cell displays (ODS).
     """
 
-    merged: list[tuple[Place, Place]] = field(default_factory=list)
-    unevaluated: list[Place] = field(default_factory=list)
+    merged_ranges: list[tuple[Place, Place]] = field(default_factory=list)
+    unevaluated_cells: list[Place] = field(default_factory=list)
     errors: dict[Place, str] = field(default_factory=dict)
-    hidden: set[int] = field(default_factory=set)
+    hidden_rows: set[int] = field(default_factory=set)
     formats: dict[Place, NumberFormat | str] = field(default_factory=dict)
 
 
@@ -78,20 +78,20 @@ def _read_ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
 
 def _read_ods_row(element: Element, rows: range, details: SheetDetails) -> None:
     if element.get(f"{_TABLE}visibility") in ("collapse", "filter"):
-        details.hidden.update(rows)
+        details.hidden_rows.update(rows)
     columns = range(0)
     for cell in element:
         columns = range(columns.stop, columns.stop + _read_count_attribute(cell, "number-columns-repeated"))
         places = ((row, column) for row in rows for column in columns[:_REPEATS_MAX])
         if (span := _read_count_attribute(cell, "number-rows-spanned")) > 1:
-            details.merged.append(((rows.start, columns.start), (rows.start + span - 1, columns.start)))
+            details.merged_ranges.append(((rows.start, columns.start), (rows.start + span - 1, columns.start)))
         value_type = cell.get(f"{_OFFICE}value-type")
         if cell.get(f"{_CALC}value-type") == "error":
             details.errors.update(dict.fromkeys(places, _read_ods_cell_text(cell)))
         elif value_type == "float":
             details.formats.update(dict.fromkeys(places, _read_ods_cell_text(cell)))
         elif cell.get(f"{_TABLE}formula") and not value_type:
-            details.unevaluated += places
+            details.unevaluated_cells += places
 
 
 def _read_ods_cell_text(cell: Element) -> str:
@@ -120,7 +120,7 @@ def _read_xlsx_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
     formats = _read_xlsx_number_formats(archive)
     for name, file in xlsx_sheet_files(archive):
         xml, details = archive.read(file), SheetDetails()
-        details.hidden.update(cell_position[0] for _, cell_position in _find_with_positions(_HIDDEN_ROW, xml))
+        details.hidden_rows.update(cell_position[0] for _, cell_position in _find_with_positions(_HIDDEN_ROW, xml))
         for match, place in _find_with_positions(_ERROR_CELL, xml):
             if value := _VALUE.search(match[1]):
                 details.errors[place] = value[1].decode()
@@ -128,7 +128,7 @@ def _read_xlsx_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
             styled = re.compile(_STYLED_CELL % b"|".join(formats))
             details.formats.update((place, formats[match[1]]) for match, place in _find_with_positions(styled, xml))
         if _FORMULA.search(xml):
-            details.unevaluated += _unevaluated_formulas(archive, file)
+            details.unevaluated_cells += _unevaluated_formulas(archive, file)
         yield name, details
 
 

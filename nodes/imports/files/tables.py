@@ -103,23 +103,23 @@ def decode_windows_1252(data: bytes) -> str | None:
 class Row(NamedTuple):
     """A non-empty row and the line on which it starts.
 
-    `marks` tags, by column index, the spreadsheet cells that hold a `date`, a `time`, an `error` or a `formula` without
-    a result. `sheet` is set only if several sheets are read.
+    `cell_types` tags, by column index, the spreadsheet cells that hold a `date`, a `time`, an `error` or a `formula`
+    without a result. `sheet` is set only if several sheets are read.
 
-    displayed: The text that a spreadsheet displays for each decimal or formatted number, by column index.
-    merged: The columns whose cells are merged with the row above.
-    continued: The following lines that were joined to this row.
+    displayed_texts: The text that a spreadsheet displays for each decimal or formatted number, by column index.
+    merged_columns: The columns whose cells are merged with the row above.
+    continuation_lines: The following lines that were joined to this row.
     file_columns: The index in the file of each column, if columns were reordered to match another sheet.
     """
 
     line: int
     cells: Sequence[str]
-    marks: Mapping[int, str] = MappingProxyType({})
+    cell_types: Mapping[int, str] = MappingProxyType({})
     sheet: str | None = None
-    displayed: Mapping[int, str] = MappingProxyType({})
+    displayed_texts: Mapping[int, str] = MappingProxyType({})
     is_hidden: bool = False
-    merged: Sequence[int] = ()
-    continued: tuple[int, ...] = ()
+    merged_columns: Sequence[int] = ()
+    continuation_lines: tuple[int, ...] = ()
     file_columns: Mapping[int, int] = MappingProxyType({})
 
     def address(self, column: int) -> str:
@@ -141,13 +141,13 @@ class SourceRow(NamedTuple):
 class Table(NamedTuple):
     """The rows of a sheet, or of a text file (`sheet` is None).
 
-    `evenness` is the number of rows that have the most common width. It is used to choose among candidate tables.
-    `is_truncated` means that reading stopped at a limit. Such a table is refused only if it is chosen.
+    `regular_row_count` is the number of rows that have the most common width. It is used to choose among candidate
+    tables. `is_truncated` means that reading stopped at a limit. Such a table is refused only if it is chosen.
     `overlong_lines` are the rows that have text beyond `COLUMNS_MAX`.
     """
 
     rows: Sequence[Row]
-    evenness: int
+    regular_row_count: int
     sheet: str | None = None
     is_truncated: bool = False
     overlong_lines: tuple[int, ...] = ()
@@ -195,7 +195,7 @@ def read_candidate_tables(data: bytes, *, verbatim: bool = False, text_rows_max:
         raise InvalidImportFile(Diagnostic("too_long", (str(_LINES_MAX),)))
     clean = without_invisible if verbatim else _unescape
     tables = [_parse_delimited(text, separator, clean, text_rows_max) for separator in SEPARATORS]
-    if not any(table.evenness for table in tables):
+    if not any(table.regular_row_count for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
     return DecodedFile(tables, first_non_utf8_line)
 
@@ -270,8 +270,8 @@ def _trim_empty_columns(rows: Sequence[Row]) -> Sequence[Row]:
     for row in rows:
         if "".join(row.cells[width:]).strip():
             width = 1 + max(index for index, cell in enumerate(row.cells) if cell.strip())
-        if row.marks:  # a formula without a result has no text
-            width = max(width, 1 + max(row.marks))
+        if row.cell_types:  # a formula without a result has no text
+            width = max(width, 1 + max(row.cell_types))
     return [row._replace(cells=row.cells[:width]) if len(row.cells) > width else row for row in rows]
 
 
@@ -304,9 +304,9 @@ def _table_as_displayed(rows: Sequence[SheetRow], sheet: str) -> Table:
                 line,
                 [_unescape(cell) if isinstance(cell, str) else cell[0] for cell in cells],
                 {column: cell[1] for column, cell in tagged if cell[1] != NUMBER},
-                displayed={column: cell[2] for column, cell in tagged if cell[1] == NUMBER},
+                displayed_texts={column: cell[2] for column, cell in tagged if cell[1] == NUMBER},
                 is_hidden=is_hidden,
-                merged=merged_columns,
+                merged_columns=merged_columns,
             )
         )
     return Table(_trim_empty_columns(table_rows), len(rows), sheet, len(rows) > TABLE_ROWS_MAX, tuple(overlong_lines))

@@ -112,7 +112,7 @@ def _nonempty_rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
         ]
         for row, values in enumerate(sheet.to_python(skip_empty_area=False))
     ]
-    failed_cells = {cell_position: ["", "formula"] for cell_position in details.unevaluated}
+    failed_cells = {cell_position: ["", "formula"] for cell_position in details.unevaluated_cells}
     failed_cells |= {place: [text, "error"] for place, text in details.errors.items()}
     for (row, column), cell in failed_cells.items():
         rows += [[] for _ in range(len(rows), row + 1)]
@@ -120,13 +120,13 @@ def _nonempty_rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
         rows[row][column] = cell
     filled_rows = [row for row, cells in enumerate(rows) if any(cells)]
     merged_columns: dict[int, list[int]] = {}
-    for (top, left), (bottom, _) in sheet.merged_cell_ranges or details.merged:
+    for (top, left), (bottom, _) in sheet.merged_cell_ranges or details.merged_ranges:
         for row in range(top + 1, min(bottom + 1, len(rows))):
             if left < min(len(rows[row]), len(rows[top])):  # empty cells can be merged too
                 rows[row][left] = rows[top][left]
                 merged_columns.setdefault(row, []).append(left)
     row_indexes = islice(filled_rows, TABLE_ROWS_MAX + 1)
-    return [(row + 1, rows[row], row in details.hidden, merged_columns.get(row, [])) for row in row_indexes]
+    return [(row + 1, rows[row], row in details.hidden_rows, merged_columns.get(row, [])) for row in row_indexes]
 
 
 def _convert_cell(value: object, number_format: NumberFormat | str | None) -> str | list[str]:

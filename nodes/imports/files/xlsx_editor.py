@@ -184,7 +184,7 @@ def values_as_xlsx(tables: Sequence[Table]) -> tuple[bytes, Sequence[str]]:
                 if row.is_hidden:
                     sheet.set_row(row.line - 1, options={"hidden": True})
                 for column, value in enumerate(row.cells):
-                    if (text := row.displayed.get(column, value)) and column not in row.merged:
+                    if (text := row.displayed_texts.get(column, value)) and column not in row.merged_columns:
                         if _INTEGER.fullmatch(text):
                             sheet.write_number(row.line - 1, column, int(text))
                         else:
@@ -197,7 +197,7 @@ def _merged_ranges(rows: Sequence[Row]) -> Iterator[tuple[int, int, int]]:
     """Yield the first row, last row and column of each vertically merged cell."""
     tops: dict[int, int] = {}
     for previous_row, row in zip(rows, (*rows[1:], Row(0, ())), strict=True):
-        for column in tops.keys() - set(row.merged):
+        for column in tops.keys() - set(row.merged_columns):
             yield tops.pop(column), previous_row.line, column
-        for column in row.merged:
+        for column in row.merged_columns:
             tops.setdefault(column, previous_row.line)

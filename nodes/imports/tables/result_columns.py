@@ -112,7 +112,9 @@ def split_result_columns(source: DecodedFile) -> tuple[DecodedFile, Mapping[Sour
                 names = map(str.strip, cell_at(row, indexes[TITLES[0]]).split(ROOM_SEPARATOR.strip()))
                 rooms[SourceRow(table.sheet, row.line)] = [name for name in names if name]
             rows = (_without_cells(row, indexes.values()) for row in table.rows[header:])
-            table = table._replace(rows=[*table.rows[:header], *(row for row in rows if any(row.cells) or row.marks)])
+            table = table._replace(
+                rows=[*table.rows[:header], *(row for row in rows if any(row.cells) or row.cell_types)]
+            )
         tables.append(table)
     return source._replace(tables=tables), rooms
 
@@ -121,8 +123,8 @@ def _without_cells(row: Row, indexes: Iterable[int]) -> Row:
     cells = list(row.cells)
     for index in sorted(indexes, reverse=True):
         cells[index : index + 1] = [""] if index < len(cells) - 1 else []
-    displayed = {index: text for index, text in row.displayed.items() if index < len(cells) and cells[index]}
-    return row._replace(cells=cells, displayed=displayed)
+    displayed = {index: text for index, text in row.displayed_texts.items() if index < len(cells) and cells[index]}
+    return row._replace(cells=cells, displayed_texts=displayed)
 
 
 def with_preferred_rooms(

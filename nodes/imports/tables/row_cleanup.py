@@ -31,7 +31,7 @@ def with_normalized_numbers(rows: Sequence[Row], columns: Sequence[Column]) -> S
     for index, column in enumerate(columns):
         if column.field == SEATS:
             rows = _strip_thousands_separators(rows, index)
-    return [_with_displayed_text(row, columns) if row.displayed else row for row in rows]
+    return [_with_displayed_text(row, columns) if row.displayed_texts else row for row in rows]
 
 
 def strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
@@ -60,7 +60,7 @@ def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row
 
     It does if it has other decimals, or only numbers such as `5.000` and `40.000`.
     """
-    cells = {cell for row in rows if index not in row.displayed and (cell := cell_at(row, index))[:1].isdigit()}
+    cells = {cell for row in rows if index not in row.displayed_texts and (cell := cell_at(row, index))[:1].isdigit()}
     grouped = set(filter(_THOUSANDS.fullmatch, cells))
     has_decimals = any(_DECIMAL.fullmatch(cell) and parse_whole_number(cell) is None for cell in cells - grouped)
     is_padded = all(cell.endswith((".000", ",000")) for cell in cells) and cells != {"1,000"}
@@ -74,7 +74,7 @@ def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row
 
 def _with_displayed_text(row: Row, columns: Sequence[Column]) -> Row:
     cells = list(row.cells)
-    for index, text in row.displayed.items():
+    for index, text in row.displayed_texts.items():
         if index >= len(columns):
             continue
         _, field, label = columns[index]
@@ -102,16 +102,16 @@ def join_merged_rows(
     """
     current: Row | None = None
     for row in rows:
-        if current is not None and row.merged and _is_merged_with(row, current):
-            unmerged = [index for index in used if index not in row.merged and cell_at(row, index)]
-            is_identified = any(index in identifying and cell_at(row, index) for index in row.merged)
+        if current is not None and row.merged_columns and _is_merged_with(row, current):
+            unmerged = [index for index in used if index not in row.merged_columns and cell_at(row, index)]
+            is_identified = any(index in identifying and cell_at(row, index) for index in row.merged_columns)
             if not unmerged or (is_identified and all(index in names for index in unmerged)):
                 for index in unmerged:
                     current = with_cell(current, index, f"{cell_at(current, index)} {cell_at(row, index)}".strip())
-                marks = {index: cell_mark for index, cell_mark in row.marks.items() if index in unmerged} | dict(
-                    current.marks
+                marks = {index: cell_mark for index, cell_mark in row.cell_types.items() if index in unmerged} | dict(
+                    current.cell_types
                 )
-                current = current._replace(marks=marks, continued=(*current.continued, row.line))
+                current = current._replace(cell_types=marks, continuation_lines=(*current.continuation_lines, row.line))
                 continue
         if current is not None:
             yield current
@@ -123,7 +123,7 @@ def join_merged_rows(
 def _is_merged_with(row: Row, previous_row: Row) -> bool:
     """Return whether `previous_row` has the row's merged cells. It may not if the rows between them are hidden."""
     return row.sheet == previous_row.sheet and all(
-        cell_at(row, index) == cell_at(previous_row, index) for index in row.merged
+        cell_at(row, index) == cell_at(previous_row, index) for index in row.merged_columns
     )
 
 

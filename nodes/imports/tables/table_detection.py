@@ -250,7 +250,7 @@ class DetectedTable:
 
     def may_be_damaged(self, row: Row) -> bool:
         """Return False if a spreadsheet has certainly not damaged any cell that is used. This is a quick check."""
-        return bool(row.marks) or not self._converted_cells.isdisjoint(row.cells)
+        return bool(row.cell_types) or not self._converted_cells.isdisjoint(row.cells)
 
     @property
     def all_columns(self) -> Sequence[Column]:
@@ -276,7 +276,7 @@ class DetectedTable:
     def source_rows(self, row: Row) -> tuple[SourceRow, ...]:
         """Return the position of a row in the file, followed by those of the rows that were joined to it."""
         sheet = row.sheet or next(iter(self.sheets), None)
-        return tuple([SourceRow(sheet, line) for line in (row.line, *row.continued)])
+        return tuple([SourceRow(sheet, line) for line in (row.line, *row.continuation_lines)])
 
     def column_index(self, field: str) -> int | None:
         """Return the index of the first column for the field `field`, or None."""
@@ -341,7 +341,7 @@ class DetectedTable:
             if column.field == IGNORED:
                 continue
             text = cell_at(row, index)
-            cell_mark = row.marks.get(index) or detect_spreadsheet_conversion(text)
+            cell_mark = row.cell_types.get(index) or detect_spreadsheet_conversion(text)
             if cell_mark == "error":
                 result.append(Diagnostic(cell_mark, (column.field, text, row.address(index)), (row.line,), row.sheet))
             elif cell_mark == "formula" or (cell_mark is not None and index in checked_columns):
@@ -351,7 +351,7 @@ class DetectedTable:
     def is_blank(self, row: Row, *fields: str) -> bool:
         """Return whether a row has neither text nor a formula in any column for the fields in `fields`."""
         for index in self.column_indexes(*fields):  # noqa: SIM110 - called several times for every row
-            if cell_at(row, index) or index in row.marks:
+            if cell_at(row, index) or index in row.cell_types:
                 return False
         return True
 
@@ -468,9 +468,11 @@ def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTabl
             rows.append(
                 row._replace(
                     cells=[cells.get(index, "") for index in range(len(columns))],
-                    marks={indexes[index]: cell_mark for index, cell_mark in row.marks.items() if index in indexes},
-                    displayed={},
-                    merged=[indexes[index] for index in row.merged if index in indexes],
+                    cell_types={
+                        indexes[index]: cell_mark for index, cell_mark in row.cell_types.items() if index in indexes
+                    },
+                    displayed_texts={},
+                    merged_columns=[indexes[index] for index in row.merged_columns if index in indexes],
                     sheet=table.sheet,
                     file_columns=file_columns,
                 )
@@ -525,7 +527,7 @@ def _table_sort_key(table: Table, header: HeaderRow | None, vocabulary: ColumnVo
     The candidates for a text file differ only in the separator used to split it.
     """
     has_key = header is not None and any(column.field == vocabulary.key for column in header.columns)
-    return has_key, header is not None, table.evenness
+    return has_key, header is not None, table.regular_row_count
 
 
 def _ambiguous_key_notes(titled: Sequence[Column], columns: Sequence[Column], key: str) -> Iterator[Diagnostic]:

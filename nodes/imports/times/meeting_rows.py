@@ -105,7 +105,7 @@ class RowTimesParser:
             self.indexes, lambda row: self._meeting_text(row, self._day_names_by_column)
         )
         self._cached_hours_or_error = cache_by_cells(self.indexes, self._parse_hours_or_error)
-        self.typed = cache_by_cells(self.indexes, self._original_text)
+        self.times_text = cache_by_cells(self.indexes, self._original_text)
         self.has_only_noon = cache_by_cells(self.indexes, self._has_only_noon)
         self.unreadable_time = cache_by_cells(self.indexes, self._find_unreadable_time)
         texts = dict.fromkeys(map(self._cached_meeting_text, table.rows))
@@ -124,7 +124,7 @@ class RowTimesParser:
             return ()
         errors = []
         for index in (*self._day_columns, *chain.from_iterable(self._time_columns), *self._day_names_by_column):
-            cell_mark = row.marks.get(index) or detect_spreadsheet_conversion(cell_at(row, index))
+            cell_mark = row.cell_types.get(index) or detect_spreadsheet_conversion(cell_at(row, index))
             if cell_mark in ("date", "formula") and not split_date_and_time(cell_at(row, index))[1]:
                 errors.append(
                     Diagnostic(cell_mark, (self._column_titles[index], cell_at(row, index)), (row.line,), row.sheet)

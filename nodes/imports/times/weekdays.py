@@ -96,13 +96,13 @@ def languages_of_titles(titles: Iterable[str]) -> Sequence[str]:
 class _LanguageMatch(NamedTuple):
     """The words that one language knows, each with its possible meanings.
 
-    `codes` are the words that were split into letters, and `completed` those that are only the beginning of a name.
+    `codes` are the words that were split into letters, and `abbreviations` those that are only the beginning of a name.
     """
 
     language: str
     meanings: Mapping[str, set[tuple[int, ...]]]
     codes: Collection[str]
-    completed: Collection[str]
+    abbreviations: Collection[str]
 
 
 class WeekdayParser:
@@ -130,7 +130,7 @@ class WeekdayParser:
         if (
             language_match is not None
             and len(language_match.meanings) == len(self._word_counts)
-            and not language_match.completed
+            and not language_match.abbreviations
         ):
             self._days_by_word.update(language_match.meanings)
         elif self._word_counts:
@@ -303,7 +303,7 @@ def _best_matches(language_matches: Sequence[_LanguageMatch]) -> Sequence[_Langu
     """Return the readings that know the most words, preferring complete names to beginnings of names."""
 
     def score(reading: _LanguageMatch) -> tuple[int, int]:
-        return len(reading.meanings), -len(reading.completed)
+        return len(reading.meanings), -len(reading.abbreviations)
 
     best = max(map(score, language_matches))
     return [

@@ -31,10 +31,10 @@ RECORD_BYTES_MAX: Final = _LENGTH_BYTES + CHECKPOINT_BYTES_MAX
 
 
 class CheckpointFileContents(NamedTuple):
-    """The checkpoints in a file. `torn` is the offset at which invalid data starts, or None if there is none."""
+    """The checkpoints in a file. `torn_offset` is the offset at which invalid data starts, or None if there is none."""
 
     signed: tuple[SignedCheckpoint, ...]
-    torn: int | None
+    torn_offset: int | None
 
 
 def history_path(data: Path) -> Path:

@@ -70,7 +70,7 @@ class CheckpointIssuer:
         if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
             self._schedule.on_commit(head_of(committed), now_us=0)
         self._writer = CheckpointWriter(own_server.data)
-        self.keeper = PeerCheckpointStore(
+        self.peer_store = PeerCheckpointStore(
             own_server.data,
             config.cluster_id,
             other_servers,
@@ -99,7 +99,7 @@ class CheckpointIssuer:
             messages += [
                 SendMessage(node, _checkpoint_message(candidate))
                 for node in self._peers
-                for candidate in self.keeper.checkpoints_of(node)
+                for candidate in self.peer_store.checkpoints_of(node)
             ]
         return messages
 
@@ -108,13 +108,13 @@ class CheckpointIssuer:
 
         Raises LogContradicted.
         """
-        signed_checkpoint = self.keeper.read(message.signed, now.boot_us)
+        signed_checkpoint = self.peer_store.read(message.signed, now.boot_us)
         if signed_checkpoint is None:
             return []
         if signed_checkpoint.checkpoint.node == self._name:
             self._check_against_log(signed_checkpoint)
             return []
-        newer_checkpoint = self.keeper.store_if_newer(signed_checkpoint)
+        newer_checkpoint = self.peer_store.store_if_newer(signed_checkpoint)
         return (
             []
             if newer_checkpoint is None
@@ -139,7 +139,7 @@ class CheckpointIssuer:
             return []
         self._newest_checkpoint = sign(seed, checkpoint_at(self._log.identity, due_checkpoint.head))
         self._writer.replace_newest(self._name, [self._newest_checkpoint])
-        if due_checkpoint.lasting:
+        if due_checkpoint.is_permanent:
             self._writer.append(self._newest_checkpoint)
         return self._messages_to_peers()
 
@@ -154,7 +154,7 @@ class CheckpointIssuer:
         if problem is None:
             return
         if not is_signed_by(signed_checkpoint, self._keys.public_keys_of(self._name)):
-            self.keeper.ignored[UNSIGNED] += 1
+            self.peer_store.ignored[UNSIGNED] += 1
             return
         self._has_checkpoint_conflict = True
         raise LogContradicted(self._contradiction_message(problem, "kept by another node"))
@@ -197,9 +197,9 @@ class CheckpointIssuer:
             records = checkpoint_files.read(path, HISTORY_BYTES_MAX)
             if records is None:
                 checkpoint_files.create(path)
-            elif records.torn is not None:
+            elif records.torn_offset is not None:
                 logger().warning("truncating an invalid record at the end of the checkpoint history", path=str(path))
-                checkpoint_files.truncate_file(path, records.torn)
+                checkpoint_files.truncate_file(path, records.torn_offset)
         except OSError as error:
             logger().warning("could not open the checkpoint history", path=str(path), why=error.strerror)
             return ()

@@ -161,6 +161,6 @@ class PeerCheckpointStore:
             for entry in records.signed[:INCARNATIONS_MAX]
             if entry.checkpoint.node == node
         }
-        if records.torn is not None or len(checkpoints) < len(records.signed):
+        if records.torn_offset is not None or len(checkpoints) < len(records.signed):
             logger().warning("ignoring invalid records in a checkpoint file", node=node, path=str(path))
         return checkpoints

@@ -17,10 +17,10 @@ INTERVAL_US: Final = 100_000
 
 
 class DueCheckpoint(NamedTuple):
-    """A log head (event number and hash) to sign. If `lasting`, the checkpoint also goes into the history file."""
+    """A log head (event number and hash) to sign. If `is_permanent`, the checkpoint also goes into the history file."""
 
     head: LogHead
-    lasting: bool
+    is_permanent: bool
 
 
 class CheckpointSchedule:
@@ -71,7 +71,7 @@ class CheckpointSchedule:
             return None
         due_checkpoint = DueCheckpoint(self._committed_head, self._is_permanent())
         self._signed_head, self._last_signed_us = self._committed_head, now_us
-        if due_checkpoint.lasting:
+        if due_checkpoint.is_permanent:
             self._last_permanent_head = self._committed_head
         return due_checkpoint
 

@@ -29,7 +29,7 @@ class WitnessCheckpoints:
         self._writer = CheckpointWriter(config.witness.data)
         self._server_names = frozenset(server.name for server in config.servers)
         self._cluster_id = config.cluster_id
-        self.keeper = PeerCheckpointStore(
+        self.peer_store = PeerCheckpointStore(
             config.witness.data,
             config.cluster_id,
             self._server_names,
@@ -55,7 +55,7 @@ class WitnessCheckpoints:
         if node not in self._server_names or self._routing_ids_by_server.get(node) == route:
             return []
         self._routing_ids_by_server[node] = route
-        return _checkpoint_messages(self.keeper.checkpoints_of(node))
+        return _checkpoint_messages(self.peer_store.checkpoints_of(node))
 
     def close(self) -> None:
         """Write pending checkpoints."""
@@ -67,8 +67,8 @@ class WitnessCheckpoints:
             self._keys.refresh()
 
     def _store_checkpoint(self, message: Checkpointed, now_us: int) -> list[Checkpointed]:
-        signed_checkpoint = self.keeper.read(message.signed, now_us)
-        newer_checkpoint = self.keeper.store_if_newer(signed_checkpoint) if signed_checkpoint is not None else None
+        signed_checkpoint = self.peer_store.read(message.signed, now_us)
+        newer_checkpoint = self.peer_store.store_if_newer(signed_checkpoint) if signed_checkpoint is not None else None
         return [] if newer_checkpoint is None else _checkpoint_messages([newer_checkpoint])
 
 

@@ -23,12 +23,12 @@ from nodes.replication.snapshots.files import SnapshotFiles
 
 
 class SnapshotJob(NamedTuple):
-    """The input of the snapshot process: empty `projections`, the signing key's `seed`, and the `server`'s pid."""
+    """The input of the snapshot process. The `projections` are empty."""
 
     files: SnapshotFiles
     projections: Sequence[Projection]
-    seed: bytes | None
-    server: int
+    signing_seed: bytes | None
+    server_pid: int
 
 
 def write_snapshots(job: SnapshotJob) -> None:
@@ -47,13 +47,15 @@ def write_snapshots(job: SnapshotJob) -> None:
                 projection = empty
             catch_up(projection, log, commit_seq)
             # Servers restart from the state's snapshot, so an incomplete `restore` would break all of them.
-            job.files.write(projection, log, job.seed, projection.fresh() if isinstance(projection, Fold) else None)
+            job.files.write(
+                projection, log, job.signing_seed, projection.fresh() if isinstance(projection, Fold) else None
+            )
 
 
 def main() -> None:
     """Run the job from standard input. Exit with a message if it fails, and immediately if the server exits."""
     job: SnapshotJob = pickle.load(sys.stdin.buffer)
-    die_with_parent(job.server)
+    die_with_parent(job.server_pid)
     throttle_while_written(job.files.data / DATA_FILE)
     try:
         write_snapshots(job)

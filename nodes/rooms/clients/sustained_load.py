@@ -295,7 +295,7 @@ class _LoadTransaction:
     reserve: Reserve
     began_us: int
     answer: Answer | None = None
-    first: Res | None = None
+    first_result: Res | None = None
     sent_us: int = 0
 
 
@@ -399,11 +399,11 @@ class _DirectClient:
             raise LoadRefused(message)
         elif message.status == UNAVAILABLE:
             return  # retried after PATIENCE_US, or as soon as another server becomes active
-        elif transaction.first is None:
+        elif transaction.first_result is None:
             self._load.journal.record_result(self._faculty_id, message, transaction.began_us)
-            transaction.first, transaction.sent_us = message, 0
+            transaction.first_result, transaction.sent_us = message, 0
             if self._load.rng.random() >= REPEAT_SHARE:
                 del self._transactions[message.transaction_id]
         else:
-            self._load.journal.record_repeated_result(self._faculty_id, transaction.first, message)
+            self._load.journal.record_repeated_result(self._faculty_id, transaction.first_result, message)
             del self._transactions[message.transaction_id]

@@ -115,7 +115,7 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
     )
 
     def shut_down(now: ClockReading) -> None:
-        resources.zap_handler.is_shut = True
+        resources.zap_handler.is_refusing_all = True
         last_busy_us = end_us = now.boot_us
         while end_us < min(last_busy_us + QUIET_US, now.boot_us + END_WITHIN_US):
             loop.turn(participant)

@@ -105,7 +105,7 @@ class ServerMetrics(Collector):
         self.alerts: Counter[str] = Counter(dict.fromkeys(ALERTS, 0))
         self.holds_expired = 0
         self.duplicates = 0
-        self.other_names = 0
+        self.name_mismatches = 0
 
     # -- recording
 
@@ -238,7 +238,7 @@ class ServerMetrics(Collector):
         yield CounterMetricFamily(
             "aulario_other_names",
             "Requests with a registered program id but a different name; a client may have renumbered its programs.",
-            value=self.other_names,
+            value=self.name_mismatches,
         )
         primary_role = self._replica.leading
         waiting = 0 if primary_role is None else primary_role.unanswered_count

@@ -17,18 +17,18 @@ class Text:
 class Cause(NamedTuple):
     """A problem and its remedy.
 
-    problem      its key is the cause's `code` in JSON
-    machine      where to take the next step, or None if that is no single machine
-    step         the clauses of the next step
-    explains     the processes whose later symptoms this cause hides
-    symptom_of   this cause is hidden if an earlier one explains any of these processes
-    is_warning   whether the cluster is healthy in spite of it
+    problem              its key is the cause's `code` in JSON
+    machine              where to take the next step, or None if that is no single machine
+    next_step            the clauses of the next step
+    explained_processes  the processes whose later symptoms this cause hides
+    symptom_of           this cause is hidden if an earlier one explains any of these processes
+    is_warning           whether the cluster is healthy in spite of it
     """
 
     problem: Text
     machine: str | None
-    step: Sequence[Text]
-    explains: Collection[str] = ()
+    next_step: Sequence[Text]
+    explained_processes: Collection[str] = ()
     symptom_of: Collection[str] = ()
     is_warning: bool = False
 

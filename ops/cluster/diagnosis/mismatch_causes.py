@@ -51,7 +51,7 @@ def find_rejected_keys(cluster: Observations) -> Iterator[Cause]:
         else:
             problem = Text("revoked_key", process=labels[0])
             step = Text("rotate_key", principal=labels[0].replace("-", ":", 1), option=option)
-        yield Cause(problem, machine, [step], explains=[ALLOW_LISTS, *cluster.processes_on(machine)])
+        yield Cause(problem, machine, [step], explained_processes=[ALLOW_LISTS, *cluster.processes_on(machine)])
 
     for rejecting_machine, keys in unknown_by_machine.items():
         # A key that any machine has revoked must not be allowed on another.

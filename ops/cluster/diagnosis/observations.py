@@ -71,10 +71,10 @@ class Observations:
         for machine in status["machines"]:
             self.machine_of |= dict.fromkeys(machine["processes"], machine["name"])
 
-        self.answering = {label for label, process in self.processes.items() if process["alive"]}
-        self.missing = {label for label, process in self.processes.items() if should_be_running(process)}
-        self.missing -= self.answering
-        self.connected = connected_processes(status)
+        self.answering_processes = {label for label, process in self.processes.items() if process["alive"]}
+        self.missing_processes = {label for label, process in self.processes.items() if should_be_running(process)}
+        self.missing_processes -= self.answering_processes
+        self.connected_processes = connected_processes(status)
         self.is_witness_empty = self.witness is not None and bool(self.witness["bootstrap"])
         self.primary = self._find_primary()
         self.in_sync = self._find_in_sync_servers()
@@ -100,7 +100,7 @@ class Observations:
     @property
     def can_fail_over(self) -> bool:
         """Whether a backup could take over from the primary."""
-        backups = (self.in_sync & self.answering) - {self.primary}
+        backups = (self.in_sync & self.answering_processes) - {self.primary}
         return not self.is_witness_empty and any(self.reaches_witness(backup) for backup in backups)
 
     def must_keep_running(self, labels: Iterable[str]) -> bool:
@@ -129,7 +129,7 @@ class Observations:
             return max(active, key=lambda label: self.servers[label]["epoch"])
         # The primary's HTTP port may be closed to the observer, while its clients receive its heartbeats.
         followed = {f"server-{process['follows']}" for process in self.processes.values() if process.get("follows")}
-        return min((followed & self.servers.keys()) - self.answering, default=None)
+        return min((followed & self.servers.keys()) - self.answering_processes, default=None)
 
     def _find_in_sync_servers(self) -> set[str]:
         if self.witness is None:
@@ -167,5 +167,5 @@ class Observations:
             if process.get("kind") == "web" and process["key"] and not process["follows"] and self.primary:
                 unreachable[self.primary] = [self.servers[self.primary][port] for port in ("requests", "heartbeats")]
             for target, endpoints in unreachable.items():
-                if target in self.answering:
+                if target in self.answering_processes:
                     yield BlockedLink(source, target, endpoints)

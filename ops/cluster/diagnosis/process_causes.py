@@ -19,7 +19,9 @@ def find_used_ports(cluster: Observations) -> Iterator[Cause]:
     for label, process in cluster.processes.items():
         if process["foreign"] is not None:
             problem = Text("port_in_use", process=label, other=process["foreign"], url=process["http"])
-            yield Cause(problem, cluster.machine_of[label], [Text("free_port", process=label)], explains=[label])
+            yield Cause(
+                problem, cluster.machine_of[label], [Text("free_port", process=label)], explained_processes=[label]
+            )
 
 
 def find_full_disks(cluster: Observations) -> Iterator[Cause]:
@@ -35,9 +37,11 @@ def find_full_disks(cluster: Observations) -> Iterator[Cause]:
             path, is_read_only = unwritable[0]["path"], unwritable[0]["read_only"]
             problem = Text("disk_read_only" if is_read_only else "disk_full", machine=machine)
             step = [Text("repair_disk" if is_read_only else "free_space", path=path)]
-            if stopped := [label for label in labels if label in cluster.missing - cluster.connected]:
+            if stopped := [
+                label for label in labels if label in cluster.missing_processes - cluster.connected_processes
+            ]:
                 step.append(_step_to_start(cluster, stopped))
-            yield Cause(problem, machine, step, explains=stopped)
+            yield Cause(problem, machine, step, explained_processes=stopped)
         elif filling := [disk for disk in disks if disk["free_bytes"] * 100 < disk["bytes"] * FREE_PERCENT_MIN]:
             disk = filling[0]
             problem = Text(
@@ -63,24 +67,28 @@ def find_certificate_problems(cluster: Observations) -> Iterator[Cause]:
 
 def find_missing_processes(cluster: Observations) -> Iterator[Cause]:
     """Yield a cause for each machine on which a process does not answer."""
-    missing = cluster.group_by_machine(label for label in cluster.missing if not cluster.processes[label]["foreign"])
+    missing = cluster.group_by_machine(
+        label for label in cluster.missing_processes if not cluster.processes[label]["foreign"]
+    )
     down_machines = []
     for machine, labels in missing.items():
         processes = abbreviate_list(labels)
         urls = abbreviate_list(cluster.processes[label]["http"] for label in labels)
-        hung = [label for label in labels if label in cluster.connected or cluster.processes[label]["pid"]]
+        hung = [label for label in labels if label in cluster.connected_processes or cluster.processes[label]["pid"]]
         is_local = machine == cluster.observer["machine"] or len(cluster.hosts) == 1
         if not is_local and any(cluster.is_replicating(label) for label in labels):
             problem, step = Text("status_blocked", machine=machine, urls=urls), Text("open_all_ports")
         elif hung:
             problem = Text("not_responding", processes=abbreviate_list(hung))
             step = Text("resume") if is_local else Text("open_ports_or_resume", urls=urls)
-        elif is_local or (cluster.answering | cluster.connected).intersection(cluster.processes_on(machine)):
+        elif is_local or (cluster.answering_processes | cluster.connected_processes).intersection(
+            cluster.processes_on(machine)
+        ):
             problem, step = Text("process_down", processes=processes), _step_to_start(cluster, labels)
         else:
             down_machines.append(machine)
             continue
-        yield Cause(problem, machine, [step], explains=labels, symptom_of=labels)
+        yield Cause(problem, machine, [step], explained_processes=labels, symptom_of=labels)
 
     is_alone = cluster.hosts.keys() - set(down_machines) == {cluster.observer["machine"]}
     for machine in down_machines:
@@ -93,17 +101,17 @@ def find_missing_processes(cluster: Observations) -> Iterator[Cause]:
             problem = Text("isolated", machines=", ".join(down_machines))
             all_labels = [label for name in down_machines for label in missing[name]]
             steps = [Text("check_own_network"), Text("if_lost_see_guide")]
-            yield Cause(problem, cluster.observer["machine"], steps, explains=all_labels)
+            yield Cause(problem, cluster.observer["machine"], steps, explained_processes=all_labels)
             return
         else:
             steps = [Text("start_machine"), _step_if_lost(cluster, machine, down_machines)]
-        yield Cause(problem, machine, steps, explains=labels, symptom_of=labels)
+        yield Cause(problem, machine, steps, explained_processes=labels, symptom_of=labels)
 
 
 def _step_to_start(cluster: Observations, labels: Sequence[str]) -> Text:
     """Return how to start these processes of one machine without stopping a server that runs there."""
     option = cluster.observer["cluster_option"]
-    running = cluster.answering.intersection(cluster.processes_on(cluster.machine_of[labels[0]]))
+    running = cluster.answering_processes.intersection(cluster.processes_on(cluster.machine_of[labels[0]]))
     if cluster.observer["joined"] and running.isdisjoint(cluster.servers):
         return Text("restart_up" if running else "start_up", option=option)
     if not running and len(cluster.hosts) == 1 and option.startswith("--dir"):
@@ -155,7 +163,7 @@ def find_blocked_links(cluster: Observations) -> Iterator[Cause]:
         if len({cluster.machine_of[label] for label in targets}) > 1:
             first, second = sorted(pair)
             problem = Text("partition", first=first, second=second)
-            yield Cause(problem, None, [Text("open_both_firewalls")], explains=sources, symptom_of=sources)
+            yield Cause(problem, None, [Text("open_both_firewalls")], explained_processes=sources, symptom_of=sources)
             continue
         endpoints = sorted({endpoint for link in links for endpoint in link.endpoints})
         problem = Text(
@@ -166,4 +174,6 @@ def find_blocked_links(cluster: Observations) -> Iterator[Cause]:
         )
         ports = ", ".join(endpoint.rpartition(":")[2] for endpoint in endpoints)
         step = Text("open_ports", count=len(endpoints), ports=ports, host=cluster.hosts[cluster.machine_of[sources[0]]])
-        yield Cause(problem, cluster.machine_of[targets[0]], [step], explains=sources, symptom_of=sources + targets)
+        yield Cause(
+            problem, cluster.machine_of[targets[0]], [step], explained_processes=sources, symptom_of=sources + targets
+        )

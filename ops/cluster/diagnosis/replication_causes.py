@@ -22,22 +22,22 @@ def find_empty_witness(cluster: Observations) -> Iterator[Cause]:
     awaited = [f"server-{name}" for name in bootstrap["missing"]]
     # The steps need a server that has the newest events.
     lost = [f"server-{name}" for name in bootstrap.get("lost", ())]
-    candidates = (cluster.in_sync & cluster.answering).difference(lost)
+    candidates = (cluster.in_sync & cluster.answering_processes).difference(lost)
     server = cluster.primary or min(candidates, default=None)
     server_machine = None if server is None else cluster.machine_of[server]
 
     if lost:
         step = Text("if_lost_see_guide") if cluster.can_commit else Text("restore", option=option)
         problem = Text("witness_unrecoverable", processes=abbreviate_list(lost))
-        yield Cause(problem, server_machine, [step], explains=[WITNESS])
+        yield Cause(problem, server_machine, [step], explained_processes=[WITNESS])
     elif bootstrap["registered"] or any(_rejects_witness(cluster.servers[label], bootstrap) for label in awaited):
         machine = cluster.machine_of[WITNESS]
         has_server = cluster.servers.keys() & cluster.processes_on(machine)
         step = Text("rebuild_witness" if has_server else "replace_witness", machine=machine, option=option)
-        yield Cause(Text("witness_bundle_reused"), server_machine, [step], explains=[WITNESS])
+        yield Cause(Text("witness_bundle_reused"), server_machine, [step], explained_processes=[WITNESS])
     else:
         problem = Text("witness_waiting", processes=abbreviate_list(awaited))
-        yield Cause(problem, None, [Text("wait_for_servers")], explains=[WITNESS], symptom_of=awaited)
+        yield Cause(problem, None, [Text("wait_for_servers")], explained_processes=[WITNESS], symptom_of=awaited)
 
 
 def _rejects_witness(server: Mapping[str, Any], bootstrap: Mapping[str, Any]) -> bool:
@@ -55,7 +55,7 @@ def find_lost_log(cluster: Observations) -> Iterator[Cause]:
         return
     servers = [cluster.servers[label] for label in cluster.in_sync]
     if all(server["ready"] is False and server["epoch"] == cluster.witness["epoch"] for server in servers):
-        yield Cause(Text("log_lost"), None, [Text("restore_directory")], explains=cluster.servers)
+        yield Cause(Text("log_lost"), None, [Text("restore_directory")], explained_processes=cluster.servers)
 
 
 def find_different_states(cluster: Observations) -> Iterator[Cause]:

@@ -108,7 +108,7 @@ def _separate_causes_from_symptoms(cluster: Observations) -> tuple[list[Cause], 
             (causes if explained.isdisjoint(cause.symptom_of) else symptoms).append(cause)
         # Only now, because causes of one kind are independent of each other.
         for cause in found:
-            explained.update(cause.explains)
+            explained.update(cause.explained_processes)
     return causes, symptoms
 
 
@@ -124,13 +124,13 @@ def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]
     if cluster.witness is not None and cluster.in_sync == {cluster.primary}:
         return AT_RISK, Text("one_copy", primary=cluster.primary)
     # The connections of a backup that does not answer the observer are unknown.
-    if not cluster.can_fail_over and cluster.in_sync - {cluster.primary} <= cluster.answering:
+    if not cluster.can_fail_over and cluster.in_sync - {cluster.primary} <= cluster.answering_processes:
         return AT_RISK, Text("no_failover", primary=cluster.primary)
     return AT_RISK, Text("degraded")
 
 
 def _report(cluster: Observations, cause: Cause, translate: Translations) -> ReportedCause:
-    next_step = "; ".join(translate(f"steps.{clause.key}", **clause.fields) for clause in cause.step)
+    next_step = "; ".join(translate(f"steps.{clause.key}", **clause.fields) for clause in cause.next_step)
     if cause.machine is not None and len(cluster.hosts) > 1:
         next_step = translate("on_machine", machine=cause.machine, host=cluster.hosts[cause.machine], step=next_step)
     message = translate(f"causes.{cause.problem.key}", **cause.problem.fields)

@@ -30,7 +30,7 @@ def open_grant_log(config: ClusterConfig) -> GrantLog:
 
     def read_directory() -> Directory:
         source = choose_longest_log(config, logs)
-        return replay_committed_events(source.data_dir, RequestHistory(), source.held).directory
+        return replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq).directory
 
     directory = call_in_child_process(path_for_crash_message(logs), read_directory) if logs else Directory()
     return GrantLog(config, directory, local_web_interface(config).name, invoking_user_name())

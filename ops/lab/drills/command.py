@@ -199,12 +199,12 @@ def _start_drill(seed: int | None) -> int:
 class _DrillRun(NamedTuple):
     """The result of repeatedly injecting a fault into one cluster.
 
-    `broken` has a message for each violated guarantee.
+    `violations` has a message for each violated guarantee.
     """
 
-    courses: list[FaultTimeline]
-    verdict: ConsistencyReport
-    broken: list[str]
+    timelines: list[FaultTimeline]
+    consistency: ConsistencyReport
+    violations: list[str]
 
 
 def _run_drill(
@@ -217,21 +217,21 @@ def _run_drill(
         with scratch_directory("drill") as scratch, open_lab(scratch.path, "default", FACULTIES) as lab:
             count = min(CYCLES_A_CLUSTER, cycles - first)
             run = _run_cycles(lab, scratch.path, topology, hold_ms, count, seed + first)
-            scratch.is_kept = bool(run.broken)
+            scratch.is_kept = bool(run.violations)
         runs.append(run)
-        if run.broken:
+        if run.violations:
             break
     summary = {
         "drill": topology.name,
-        "cycles": sum(len(run.courses) for run in runs),
+        "cycles": sum(len(run.timelines) for run in runs),
         **_summarize_runs(runs),
         "seconds": round(time.monotonic() - began_s, 1),
         "seed": seed,
         "one_round_trip": lab.config.uses_one_round_trip,
     }
     outcome, exit_code = "all guarantees held", OK
-    if run.broken:
-        outcome, exit_code = f"{'; '.join(run.broken)}; the cluster is kept in {scratch.path}", INTEGRITY
+    if run.violations:
+        outcome, exit_code = f"{'; '.join(run.violations)}; the cluster is kept in {scratch.path}", INTEGRITY
     with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(summary)
@@ -255,7 +255,7 @@ def _run_cycles(
             for _ in range(cycles):
                 fault_context = prepare_fault_context_under_load(lab, cluster, rng, loads, STRIKE_AFTER_S)
                 course = inject_faults(fault_context, topology, loads, hold_ms)
-                if not course.was_seen or course.first_reply_ms is None:
+                if not course.behaved_as_expected or course.first_reply_ms is None:
                     raise CommandExit(
                         f"no server took over from server {fault_context.primary}; see {directory}", UNREACHABLE
                     )
@@ -275,7 +275,7 @@ def _run_cycles(
 
 def _summarize_runs(runs: Sequence[_DrillRun]) -> dict[str, Any]:
     """Aggregate the statistics of all drill runs."""
-    verdicts = [run.verdict for run in runs]
+    verdicts = [run.consistency for run in runs]
     return {
         "requests": sum(verdict.requests for verdict in verdicts),
         "results": sum(verdict.result_count for verdict in verdicts),
@@ -288,14 +288,14 @@ def _summarize_runs(runs: Sequence[_DrillRun]) -> dict[str, Any]:
         "violations": sum(len(verdict.violations) for verdict in verdicts),
         "logs_equal": all(verdict.logs_equal for verdict in verdicts),
         "events": sum(verdict.events for verdict in verdicts),
-        "failures": [message for run in runs for message in run.broken],
+        "failures": [message for run in runs for message in run.violations],
     }
 
 
 def _failover_times(runs: Sequence[_DrillRun]) -> dict[str, int | None]:
     """Return the median detection and promotion times from the log, and the times until clients got a reply."""
-    failovers = [epoch for run in runs for epoch in run.verdict.epochs if epoch.cause == "failover"]
-    reply_times = [course.first_reply_ms for run in runs for course in run.courses]
+    failovers = [epoch for run in runs for epoch in run.consistency.epochs if epoch.cause == "failover"]
+    reply_times = [course.first_reply_ms for run in runs for course in run.timelines]
     replies_ms = sorted(ms for ms in reply_times if ms is not None)
     return {
         "detect_ms": _median([epoch.silence_ms for epoch in failovers]),

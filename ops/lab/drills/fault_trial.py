@@ -45,16 +45,16 @@ class ClientCounts:
 
     programs: Programs per faculty.
     clients: Direct clients on host c.
-    beside_servers: Direct clients on each server's host.
-    window: Transactions that each direct client keeps in flight.
-    rest_ms: The pause between requests. Without pauses, a cluster has no time to recover.
+    clients_per_server: Direct clients on each server's host.
+    in_flight_per_client: Transactions that each direct client keeps in flight.
+    pause_ms: The pause between requests. Without pauses, a cluster has no time to recover.
     """
 
     programs: int
     clients: int
-    beside_servers: int
-    window: int
-    rest_ms: int = 0
+    clients_per_server: int
+    in_flight_per_client: int
+    pause_ms: int = 0
 
 
 class ExpectedBehavior(Enum):
@@ -94,14 +94,14 @@ class FaultTimeline:
     began_us: When all faults were in place.
     ended_us: Just before they were reverted.
     epoch: The highest epoch that any server knew at `ended_us`.
-    was_seen: Whether the expected behavior was observed.
+    behaved_as_expected: Whether the expected behavior was observed.
     first_reply_ms: The time from the injection to the first result of a later epoch, if there was one.
     """
 
     began_us: int
     ended_us: int
     epoch: int
-    was_seen: bool
+    behaved_as_expected: bool
     first_reply_ms: float | None
 
 
@@ -163,16 +163,16 @@ def run_load_generators(lab: DrillEnvironment, clients: ClientCounts, seed: int)
     """
     loads: list[SustainedLoad] = []
     with ExitStack() as stack:
-        hosts = ["c", *(server.name for server in lab.config.servers if clients.beside_servers)]
+        hosts = ["c", *(server.name for server in lab.config.servers if clients.clients_per_server)]
         for number, host in enumerate(hosts):
             with lab.enter_host(host):
                 load = SustainedLoad(
                     lab.config_for_host(host),
                     programs=0 if number else clients.programs,
-                    clients=clients.beside_servers if number else clients.clients,
+                    clients=clients.clients_per_server if number else clients.clients,
                     seed=seed * len(hosts) + number,
-                    window=clients.window,
-                    rest_ms=clients.rest_ms,
+                    window=clients.in_flight_per_client,
+                    rest_ms=clients.pause_ms,
                 )
                 load.start()
             stack.callback(load.close)
@@ -211,7 +211,7 @@ def inject_faults(
 
         was_seen = poll_until(has_expected_behavior, SEEN_WITHIN_S, loads)
         ended_us = read_clock().boot_us
-        epoch = highest_epoch(fault_context.lab.config)
+        epoch = highest_epoch(fault_context.environment.config)
         for load in loads:
             load.skip_pauses(RUSH)  # make the cluster recover under full load
     first = journal.new_result
@@ -219,7 +219,7 @@ def inject_faults(
         began_us=injected_us,
         ended_us=ended_us,
         epoch=epoch,
-        was_seen=was_seen,
+        behaved_as_expected=was_seen,
         first_reply_ms=None if first is None else (first.boot_us - began_us) / 1_000,
     )
 
@@ -241,6 +241,6 @@ def count_minority_results(
     """Count the transactions started and completed during a network partition by clients on its minority side."""
     if topology.minority is None or len(loads) == 1:
         return 0
-    hosts = [server.name for server in fault_context.lab.config.servers]
+    hosts = [server.name for server in fault_context.environment.config.servers]
     minority_load = loads[1 + hosts.index(fault_context.network_nodes_with_role(topology.minority)[0])]
     return count_completed_during_fault(minority_load.journal.spans, timeline)

@@ -45,12 +45,12 @@ class FaultTarget(StrEnum):
 class FaultContext:
     """The context of a fault: the cluster, its environment, its current primary and epoch, and a random generator."""
 
-    lab: DrillEnvironment
+    environment: DrillEnvironment
     cluster: RunningCluster
     primary: str
     backup: str
     epoch: int
-    drawn: random.Random
+    rng: random.Random
 
     def network_nodes_with_role(self, role: FaultTarget) -> tuple[str, ...]:
         """Return the names of the network nodes (hosts or witness) that currently have a role, such as primary."""
@@ -64,7 +64,7 @@ class FaultContext:
 
     def process_with_role(self, role: FaultTarget) -> str:
         """Return the name of the process that currently has the role."""
-        faculties = self.lab.config.faculties
+        faculties = self.environment.config.faculties
         match role:
             case FaultTarget.PRIMARY | FaultTarget.BACKUP:
                 return f"server-{self.network_nodes_with_role(role)[0]}"
@@ -94,11 +94,11 @@ class CutLinks:
 
     @contextmanager
     def inject(self, fault_context: FaultContext) -> Iterator[IsOver]:
-        fault_context.lab.block_links(self.resolve_links(fault_context))
+        fault_context.environment.block_links(self.resolve_links(fault_context))
         try:
             yield lambda: True
         finally:
-            fault_context.lab.block_links(())
+            fault_context.environment.block_links(())
 
     def resolve_links(self, fault_context: FaultContext) -> set[Link]:
         """Return the links to block, with each role (such as primary) replaced by its current network nodes."""
@@ -118,16 +118,16 @@ def bidirectional_links(first: FaultTarget, second: FaultTarget) -> tuple[tuple[
 
 @dataclass(slots=True, frozen=True)
 class PauseProcess:
-    """Freeze a process and its children for a log-uniformly random time between `least_ms` and `most_ms`."""
+    """Freeze a process and its children for a log-uniformly random time between `min_ms` and `max_ms`."""
 
     role: FaultTarget
-    least_ms: int
-    most_ms: int
+    min_ms: int
+    max_ms: int
 
     @contextmanager
     def inject(self, fault_context: FaultContext) -> Iterator[IsOver]:
         group = fault_context.cluster.supervisor.pids()[fault_context.process_with_role(self.role)]
-        duration_s = math.exp(fault_context.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
+        duration_s = math.exp(fault_context.rng.uniform(math.log(self.min_ms), math.log(self.max_ms))) / 1_000
         os.killpg(group, signal.SIGSTOP)
         deadline_s = time.monotonic() + duration_s
 

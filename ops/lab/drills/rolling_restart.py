@@ -33,7 +33,7 @@ from ops.terminal.exit_codes import OK
 FACULTIES: Final = 2
 """One faculty uses the async pattern and one uses lbb."""
 
-CLIENTS: Final = ClientCounts(programs=4, clients=4, beside_servers=0, window=WINDOW, rest_ms=50)
+CLIENTS: Final = ClientCounts(programs=4, clients=4, clients_per_server=0, in_flight_per_client=WINDOW, pause_ms=50)
 ORDER: Final = (FaultTarget.BACKUP, FaultTarget.WITNESS, FaultTarget.FACULTY, FaultTarget.BROKER, FaultTarget.PRIMARY)
 
 RESTART_AFTER_S: Final = (0.1, 0.8)
@@ -44,14 +44,14 @@ SERVED_WITHIN_S: Final = 30.0
 
 
 class RestartResult(NamedTuple):
-    """One restart: the process's role, the longest gap between results, and an error message (`wrong`), if any.
+    """One restart: the process's role, the longest gap between results, and an error message (`error`), if any.
 
     For a faculty, the gap is measured on its own programs. For any other process, it is measured on all clients.
     """
 
     role: FaultTarget
     pause_ms: float
-    wrong: str | None
+    error: str | None
 
 
 def rolling_restart(cycles: int, seed: int, *, one_round_trip: bool = False) -> tuple[dict[str, Any], Path | None]:
@@ -66,7 +66,7 @@ def rolling_restart(cycles: int, seed: int, *, one_round_trip: bool = False) -> 
         direct_link_environment(scratch.path, "default", FACULTIES, one_round_trip=one_round_trip) as lab,
     ):
         restarts, verdict = _run_cycles(lab, scratch.path, cycles, seed)
-        failures = [*verdict.violation_messages(), *(restart.wrong for restart in restarts if restart.wrong)]
+        failures = [*verdict.violation_messages(), *(restart.error for restart in restarts if restart.error)]
         scratch.is_kept = bool(failures)
     summary = {
         "drill": "rolling-restart",

@@ -43,7 +43,7 @@ class TcpRelay:
         self._connections: set[socket.socket] = set()
         self._is_refusing_connections = False
         self._drop_replies_marker: bytes | None = None
-        self.muted = threading.Event()
+        self.dropping_replies = threading.Event()
         self._direction_open_events = {direction: threading.Event() for direction in Direction}
         for forwarding_event in self._direction_open_events.values():
             forwarding_event.set()
@@ -76,7 +76,7 @@ class TcpRelay:
         Existing connections are closed, because they may have lost data.
         """
         self._drop_replies_marker = None
-        self.muted.clear()
+        self.dropping_replies.clear()
         self._disconnect_all()
         self._is_refusing_connections = False
 
@@ -139,9 +139,9 @@ class TcpRelay:
                 and self._drop_replies_marker is not None
                 and self._drop_replies_marker in chunk
             ):
-                self.muted.set()
+                self.dropping_replies.set()
             self._direction_open_events[direction].wait()
-            if direction is Direction.UP or not self.muted.is_set():
+            if direction is Direction.UP or not self.dropping_replies.is_set():
                 target.sendall(self._transform_chunk(direction, chunk))
 
 

@@ -107,7 +107,9 @@ def _run_workloads(directory: Path, *, repeat: int, mirrored: bool, only_table3:
         raise CommandExit(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
     directory.mkdir(parents=True, exist_ok=True)
     interrupt_on_signals()
-    plan = RunOptions(repeat=repeat, mirrored=mirrored, failover=not only_table3, cases=everything)
+    plan = RunOptions(
+        repeat=repeat, includes_mirrored=mirrored, includes_failover=not only_table3, includes_cases=everything
+    )
     try:
         run_measurement_plan(directory, plan, lambda message: click.echo(message, err=True))
     except KeyboardInterrupt:

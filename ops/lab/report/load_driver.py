@@ -28,14 +28,14 @@ TERM_REQUESTS: Final = 40
 class LoadDriver:
     """Send requests to a running cluster and record the results.
 
-    `told` lists every result that a program received, in order of completion. `journal` records the results for
-    checking against the logs.
+    `final_replies` lists every result that a program received, in order of completion. `journal` records the results
+    for checking against the logs.
     """
 
     def __init__(self, cluster: RunningCluster, sockets: Context) -> None:
         self.cluster = cluster
         self.config = cluster.config
-        self.told: list[FinalReply] = []
+        self.final_replies: list[FinalReply] = []
         self.journal = ResultJournal()
         self.sockets = sockets
         self._credentials_by_faculty: dict[int, SocketSecurity] = {}
@@ -56,7 +56,7 @@ class LoadDriver:
             on_told=on_told,
             journal=self.journal,
         )
-        self.told += results
+        self.final_replies += results
         return results
 
     def _faculty_credentials(self, faculty_id: int) -> SocketSecurity:

@@ -25,8 +25,8 @@ _STATE, _UTIME, _STIME, _RSS = 0, 11, 12, 21
 @dataclass(slots=True)
 class _ProcessSamples:
     pid: int = 0
-    ticks: int = 0
-    seen_us: int = 0
+    cpu_ticks: int = 0
+    last_sampled_us: int = 0
     at_us: list[int] = field(default_factory=list)
     cpu_percent: list[float] = field(default_factory=list)
     resident_bytes: list[int] = field(default_factory=list)
@@ -82,12 +82,12 @@ class UsageSampler:
     def _record_sample(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:
         series = self._samples_by_process.setdefault(name, _ProcessSamples())
         if series.pid == pid:
-            seconds = (at_us - series.seen_us) / 1e6
-            share = max(ticks - series.ticks, 0) / _TICKS_A_SECOND / seconds
+            seconds = (at_us - series.last_sampled_us) / 1e6
+            share = max(ticks - series.cpu_ticks, 0) / _TICKS_A_SECOND / seconds
             series.at_us.append(at_us)
             series.cpu_percent.append(round(100 * share, 1))
             series.resident_bytes.append(resident_bytes)
-        series.pid, series.ticks, series.seen_us = pid, ticks, at_us
+        series.pid, series.cpu_ticks, series.last_sampled_us = pid, ticks, at_us
 
 
 def cpu_time_s(pid: int) -> float:

@@ -39,9 +39,9 @@ class RunOptions(NamedTuple):
     """The options of a report run: repetitions per workload, and which optional workloads and tests to include."""
 
     repeat: int = 1
-    mirrored: bool = False
-    failover: bool = True
-    cases: bool = False
+    includes_mirrored: bool = False
+    includes_failover: bool = True
+    includes_cases: bool = False
 
 
 def run_measurement_plan(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
@@ -65,9 +65,11 @@ def run_measurement_plan(directory: Path, plan: RunOptions, say: Callable[[str],
             measured = _run_measurements(stage, plan, directory, say)
         finally:
             usage = sampler.stop()
-    if plan.cases:
+    if plan.includes_cases:
         measured.cases.append(
-            acceptance_runner.check_results_in_every_log([server.data for server in config.servers], stage.told)
+            acceptance_runner.check_results_in_every_log(
+                [server.data for server in config.servers], stage.final_replies
+            )
         )
         measured.cases.sort(key=lambda case: int(case.name.removeprefix("CP")))
     write_run(
@@ -84,18 +86,18 @@ def run_measurement_plan(directory: Path, plan: RunOptions, say: Callable[[str],
             },
             settings=_reported_settings(config),
             rounds=measured.rounds,
-            strike=measured.strike,
+            strike=measured.primary_kill,
             steps=measured.steps,
             cases=measured.cases,
             usage=usage,
         ),
-        stage.told,
+        stage.final_replies,
     )
 
 
 class _Measurements(NamedTuple):
     rounds: list[LoadRound]
-    strike: PrimaryKill | None
+    primary_kill: PrimaryKill | None
     steps: list[ConcurrencyStep]
     cases: list[AcceptanceResult]
 
@@ -104,15 +106,15 @@ def _run_measurements(
     stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable[[str], None]
 ) -> _Measurements:
     workloads.warm_up(stage)
-    columns = workloads.latency_workloads(mirrored=plan.mirrored)
+    columns = workloads.latency_workloads(mirrored=plan.includes_mirrored)
     rounds = []
     for item in workloads.run_workload_rounds(stage, columns, plan.repeat):
         rounds.append(item)
         say(f"{item.term}: {(item.ended_us - item.began_us) / 1e6:.2f} s")
-    primary_kill = workloads.kill_primary_under_load(stage) if plan.failover or plan.cases else None
+    primary_kill = workloads.kill_primary_under_load(stage) if plan.includes_failover or plan.includes_cases else None
     if primary_kill is not None and primary_kill.first_reply_ms is not None:
         say(f"server {primary_kill.server} killed; next result after {primary_kill.first_reply_ms:.0f} ms")
-    if not plan.cases:
+    if not plan.includes_cases:
         return _Measurements(rounds, primary_kill, [], [])
     steps = list(workloads.run_stress_test(stage))
     case_results = [
@@ -138,7 +140,7 @@ def _run_measurements(
 
 def _check_latency_table_complete(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
     """Check that the latency table is complete: every request of every workload got a final result."""
-    answered = Counter(item.term for item in stage.told if item.status in DEFINITE)
+    answered = Counter(item.term for item in stage.final_replies if item.status in DEFINITE)
     requests = sum(answered[item.term] for item in rounds)
     filled = len({item.load for item in rounds if answered[item.term]})
     loads = len({item.load for item in rounds})
@@ -153,7 +155,7 @@ def _check_latency_table_complete(stage: LoadDriver, rounds: list[LoadRound]) ->
 
 def _check_recovery_time(stage: LoadDriver, primary_kill: PrimaryKill | None) -> AcceptanceResult:
     assert primary_kill is not None, "a run with acceptance cases must include the failover"
-    results = [item for item in stage.told if item.term in primary_kill.terms]
+    results = [item for item in stage.final_replies if item.term in primary_kill.terms]
     satisfied = sum(item.status == "ACCEPTED" for item in results)
     ms = primary_kill.first_reply_ms
     return AcceptanceResult(
@@ -173,7 +175,7 @@ def _check_stress_test(stage: LoadDriver, steps: list[ConcurrencyStep]) -> Accep
     alive = (
         not stage.cluster.supervisor.poll_exited() and why_cluster_not_ready(fetch_cluster_status(stage.config)) is None
     )
-    return acceptance_runner.check_stress_test(steps, stage.told, alive=alive)
+    return acceptance_runner.check_stress_test(steps, stage.final_replies, alive=alive)
 
 
 def _reported_settings(config: ClusterConfig) -> dict[str, Any]:

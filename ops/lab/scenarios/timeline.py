@@ -76,7 +76,7 @@ class Timeline:
 
     def _steps_from_replies(self) -> Iterator[Step]:
         now = read_clock()
-        for reply in self._load_driver.told[self._seen_result_count :]:
+        for reply in self._load_driver.final_replies[self._seen_result_count :]:
             self._seen_result_count += 1
             sent_us = now.wall_us - (now.boot_us - reply.began_us)
             request = {"faculty": reply.faculty_id, "classrooms": reply.classrooms, "labs": reply.labs}

@@ -49,10 +49,10 @@ class ClientJournal:
         self.reserves: dict[Transaction, Reserve] = {}
         self.proposals: dict[Transaction, tuple[Proposal, int | None]] = {}
         self.results: dict[Transaction, tuple[Result, int | None]] = {}
-        self.released: dict[Transaction, int | None] = {}
-        self.acts: dict[str, tuple[TermChangeResult, int]] = {}
+        self.release_seqs: dict[Transaction, int | None] = {}
+        self.term_change_results: dict[str, tuple[TermChangeResult, int]] = {}
         """Replies to operator commands on terms, with their sequence numbers, by transaction id."""
-        self.closing: set[str] = set()
+        self.closing_terms: set[str] = set()
         self._closed_terms: dict[str, tuple[TermResult, int | None]] = {}
         self._opened_terms: dict[str, bool] = {}
         self._min_seq_by_command: dict[tuple[type[Any], Transaction], int] = {}
@@ -61,7 +61,7 @@ class ClientJournal:
     def record_command(self, command: commands.Command) -> None:
         """Record a command that a client is about to send for the first time."""
         if isinstance(command, CloseTerm):
-            self.closing.add(command.term)
+            self.closing_terms.add(command.term)
             answered_transactions = (*self.proposals, *self.results)
             self._opened_terms[command.term] = any(
                 self.reserves[key].term == command.term for key in answered_transactions
@@ -98,7 +98,7 @@ class ClientJournal:
                 transaction not in self.proposals and transaction not in self.results, command, answer
             )
         elif isinstance(answer, Result) and answer.code in FORGOTTEN:
-            _assert_expected_reply(self.reserves[transaction].term in self.closing, command, answer)
+            _assert_expected_reply(self.reserves[transaction].term in self.closing_terms, command, answer)
         elif isinstance(answer, Result) and answer.code in (commands.BUSY, commands.LIMIT_REACHED):
             _assert_expected_reply(isinstance(command, Reserve), command, answer)
         elif isinstance(command, Reserve) and command != self.reserves[transaction]:
@@ -106,7 +106,7 @@ class ClientJournal:
         elif isinstance(command, Release):
             _assert_expected_reply(isinstance(answer, Result) and answer.code == commands.RELEASED, command, answer)
             self._check_seq_is_newer(command, transaction, seq)
-            _assert_expected_reply(self.released.setdefault(transaction, seq) == seq, command, answer)
+            _assert_expected_reply(self.release_seqs.setdefault(transaction, seq) == seq, command, answer)
         elif isinstance(answer, Proposal):
             _assert_expected_reply(isinstance(command, Reserve), command, answer)
             self._check_proposal(command, transaction, answer, seq)
@@ -116,7 +116,7 @@ class ClientJournal:
     def _check_operator_command(self, command: OperatorCommand, answer: Any, seq: int | None) -> None:
         """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""
         if isinstance(answer, TermChangeResult) and seq is not None:
-            first_reply = self.acts.setdefault(command.transaction_id, (answer, seq))
+            first_reply = self.term_change_results.setdefault(command.transaction_id, (answer, seq))
             _assert_expected_reply((answer, seq) == first_reply, command, (answer, seq), first_reply)
 
     def _check_term_close_reply(self, command: CloseTerm, answer: Any, seq: int | None) -> None:
@@ -180,12 +180,12 @@ class ClientJournal:
     def _check_receipts(self, log: EventLog) -> None:
         """Check that each reply's sequence number points to the matching event in the log (I5)."""
         reported_events = {seq: ("Reserved", transaction) for transaction, (_, seq) in self.proposals.items()}
-        reported_events |= {seq: ("Released", transaction) for transaction, seq in self.released.items()}
+        reported_events |= {seq: ("Released", transaction) for transaction, seq in self.release_seqs.items()}
         for transaction, (result, seq) in self.results.items():
             reported_events[seq] = (ENDINGS[result.status, result.code], transaction)
         for seq, event in self._receipts:
             _assert_expected_reply(reported_events.setdefault(seq, event) == event, event, reported_events[seq])
-        operator_replies = {seq: transaction_id for transaction_id, (_, seq) in self.acts.items()}
+        operator_replies = {seq: transaction_id for transaction_id, (_, seq) in self.term_change_results.items()}
         for batch in log.batches():
             for entry in batch.entries:
                 if (

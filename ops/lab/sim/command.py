@@ -190,10 +190,10 @@ def _run_simulations(
 
 
 def _shrink_failure(failure: ScheduleFailure | None, mutant: str | None) -> ShrinkResult | None:
-    if failure is None or not isinstance(failure.where, SeededSchedule):
+    if failure is None or not isinstance(failure.schedule, SeededSchedule):
         return None  # directed schedules are already minimal
     click.echo(f"{failure}\nlooking for fewer faults that cause the same violation", err=True)
-    return shrink_schedule(failure.where, mutant)
+    return shrink_schedule(failure.schedule, mutant)
 
 
 def _trace_schedules(schedules: list[SeededSchedule], mutant: str | None, output: str) -> bool:

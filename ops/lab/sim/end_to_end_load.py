@@ -82,7 +82,7 @@ class EndToEndLoad:
         self.transactions = 0
         self.stopped = False
         self.programs: list[SimulatedProgram] = []
-        self.waiting: dict[bytes, SimulatedProgram] = {}
+        self.waiting_programs: dict[bytes, SimulatedProgram] = {}
         self.faculties: dict[str, VirtualFaculty] = {}
         self.cluster: SimulatedCluster
         self.network: VirtualConnections
@@ -174,7 +174,7 @@ class EndToEndLoad:
         """Close the current connection and retry on a new one, or give up if no attempts remain."""
         if program.retry_state is not retry_state:
             return
-        self.waiting.pop(program.peer, None)
+        self.waiting_programs.pop(program.peer, None)
         until_us = retry_state.next_attempt()
         now_us = self.cluster.now_us
         if until_us is None:
@@ -182,7 +182,7 @@ class EndToEndLoad:
             return
         program.connections += 1
         program.peer = f"{program.name}, connection {program.connections}".encode()
-        self.waiting[program.peer] = program
+        self.waiting_programs[program.peer] = program
         faculty = program.faculty
         self.network.send(program.name, faculty.name, faculty.on_request, program.peer, retry_state.payload)
         self.cluster.call_later(
@@ -194,7 +194,7 @@ class EndToEndLoad:
             self._start_attempt(program, retry_state)
 
     def _on_answer(self, peer: bytes, payload: bytes) -> None:
-        program = self.waiting.pop(peer, None)
+        program = self.waiting_programs.pop(peer, None)
         if program is None or program.retry_state is None:
             return
         reply = program.retry_state.on_payload(payload, self.cluster.now_us)

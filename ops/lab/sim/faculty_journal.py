@@ -34,7 +34,7 @@ class FacultyJournal(ClientJournal):
         self.decided_requests: dict[Transaction, ProgramRequest] = {}
         self.conflicts: set[TransactionRequest] = set()
         self.in_doubt: set[TransactionRequest] = set()
-        self.untouched: set[TransactionRequest] = set()
+        self.refused_as_unavailable: set[TransactionRequest] = set()
 
     # -- requests
 
@@ -43,7 +43,7 @@ class FacultyJournal(ClientJournal):
         requests = self.requests.setdefault(transaction, [])
         if request not in requests:
             requests.append(request)
-        self.untouched.discard((transaction, request))
+        self.refused_as_unavailable.discard((transaction, request))
 
     def record_faculty_message(self, message: Reserve | Answer) -> bool:
         """Record a request or an answer to a proposal that a faculty sends to a server.
@@ -141,7 +141,7 @@ class FacultyJournal(ClientJournal):
     def _check_no_rooms_proposed(self, transaction: Transaction, request: ProgramRequest, response: Res) -> None:
         if transaction in self.proposals and len(self.requests[transaction]) == 1:
             raise InvariantViolation("I5", f"{response} says that nothing happened, but rooms had been proposed")
-        self.untouched.add((transaction, request))
+        self.refused_as_unavailable.add((transaction, request))
 
     def _check_result_message(self, transaction: Transaction, response: Res) -> None:
         if response.status == commands.UNAVAILABLE:
@@ -200,7 +200,7 @@ class FacultyJournal(ClientJournal):
         logged_values = event.asked_classrooms, event.asked_labs, event.partial
         for request in self.requests[transaction]:
             is_logged = (request.classrooms, request.labs, request.partial) == logged_values
-            if is_logged and (transaction, request) in self.untouched:
+            if is_logged and (transaction, request) in self.refused_as_unavailable:
                 raise InvariantViolation("I5", f"{transaction} was refused as UNAVAILABLE, but {event} is in the log")
             if is_logged and (transaction, request) in self.conflicts:
                 raise InvariantViolation("A10", f"{request} received a conflict error, but {event} is in the log")

@@ -21,13 +21,13 @@ class MutantResult(NamedTuple):
     """How a deliberate bug (mutant) was detected: the scripted scenarios that failed, and the first failing seed."""
 
     mutant: str
-    directed: tuple[ScheduleFailure, ...]
-    seeded: ScheduleFailure | None
+    scripted_failures: tuple[ScheduleFailure, ...]
+    seeded_failure: ScheduleFailure | None
 
     @property
     def is_undetected(self) -> bool:
         """Whether no simulation detected the mutant, which indicates a gap in the suite."""
-        return not self.directed and self.seeded is None
+        return not self.scripted_failures and self.seeded_failure is None
 
     def to_row(self) -> dict[str, Any]:
         """Return this result as a table or JSON row.
@@ -35,15 +35,15 @@ class MutantResult(NamedTuple):
         The `invariant` column names the invariant that the bug violated. It is taken from the random simulation that
         failed or, if none did, from the first scripted scenario that failed.
         """
-        failures = [failure for failure in (self.seeded, *self.directed) if failure is not None]
-        schedule = self.seeded.where if self.seeded is not None else None
+        failures = [failure for failure in (self.seeded_failure, *self.scripted_failures) if failure is not None]
+        schedule = self.seeded_failure.schedule if self.seeded_failure is not None else None
         return {
             "mutant": self.mutant,
             "rule": MUTANTS[self.mutant].rule,
             "load": schedule.load if isinstance(schedule, SeededSchedule) else None,
             "seed": schedule.seed if isinstance(schedule, SeededSchedule) else None,
             "invariant": failures[0].invariant if failures else None,
-            "directed": [str(failure.where) for failure in self.directed],
+            "directed": [str(failure.schedule) for failure in self.scripted_failures],
         }
 
 

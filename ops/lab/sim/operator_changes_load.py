@@ -117,7 +117,7 @@ class OperatorChangesLoad(RoomsLoad):
             (transaction, result)
             for transaction, (result, _) in journal.results.items()
             if result.status == commands.ACCEPTED
-            and transaction not in journal.released
+            and transaction not in journal.release_seqs
             and journal.reserves[transaction].term in self.terms
         ]
         # The term of a recent allocation, because in an empty term a correction has nothing to change.

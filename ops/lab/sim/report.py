@@ -82,7 +82,7 @@ def print_mutant_report(results: Sequence[MutantResult], seeds: int, seconds: fl
         )
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
-    by_seed = sum(result.seeded is not None for result in results)
+    by_seed = sum(result.seeded_failure is not None for result in results)
     click.echo(
         f"{len(results) - len(survivors)} of {len(results)} mutants found, {by_seed} of them by {seeds} seeds, "
         f"in {seconds:.1f} s, commit {code_revision()}"
@@ -101,9 +101,9 @@ def _show_json(
 def _shrink_summary(shrink_result: ShrinkResult) -> dict[str, Any]:
     original_run, shrunk_run = shrink_result.before, shrink_result.after
     return {
-        "from_faults": len(original_run.struck),
-        "to_faults": len(shrunk_run.struck),
-        "calm": sorted(shrunk_run.schedule.calm),
+        "from_faults": len(original_run.fault_numbers),
+        "to_faults": len(shrunk_run.fault_numbers),
+        "calm": sorted(shrunk_run.schedule.zeroed_rates),
         "runs": shrink_result.runs,
     }
 
@@ -131,12 +131,12 @@ def _show_failure(failure: ScheduleFailure | None, shrink_result: ShrinkResult |
         original_run = shrink_result.before
         assert original_run.failure is not None
         click.echo(
-            f"replay the original failure ({len(original_run.struck)} faults): "
+            f"replay the original failure ({len(original_run.fault_numbers)} faults): "
             f"{original_run.failure.replay_command(mutant)}"
         )
-        click.echo(f"shrunk to {len(shrink_result.after.struck)} faults in {shrink_result.runs} runs:")
+        click.echo(f"shrunk to {len(shrink_result.after.fault_numbers)} faults in {shrink_result.runs} runs:")
         click.echo("\n".join(shrink_result.after.trace))
-    elif isinstance(failure.where, str):
-        click.echo(DIRECTED[failure.where].strip())
+    elif isinstance(failure.schedule, str):
+        click.echo(DIRECTED[failure.schedule].strip())
     click.echo(f"commit {code_revision()}")
     click.echo(f"replay: {failure.replay_command(mutant)}")

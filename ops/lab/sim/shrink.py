@@ -26,12 +26,12 @@ class ScheduleRun(NamedTuple):
     schedule: SeededSchedule
     failure: ScheduleFailure | None
     trace: tuple[str, ...]
-    struck: tuple[int, ...]
+    fault_numbers: tuple[int, ...]
 
     @property
     def fault_counts(self) -> tuple[int, int]:
         """The value that shrinking minimizes: (number of injected faults, number of nonzero fault rates)."""
-        return len(self.struck), len(_nonzero_fault_rates(self.schedule))
+        return len(self.fault_numbers), len(_nonzero_fault_rates(self.schedule))
 
 
 class ShrinkResult(NamedTuple):
@@ -52,7 +52,7 @@ def run_with_trace(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
             run_schedule(schedule, trace, fault_numbers)
         except Exception as error:  # noqa: BLE001 - any exception is a finding
             failure = ScheduleFailure.from_error(schedule, error)
-            trace.append(f"VIOLATION {failure.sentence}")
+            trace.append(f"VIOLATION {failure.message}")
     return ScheduleRun(schedule, failure, tuple(trace), tuple(fault_numbers))
 
 
@@ -78,7 +78,7 @@ def shrink_schedule(
 
 def _nonzero_fault_rates(schedule: SeededSchedule) -> list[str]:
     """Return the names of the schedule's nonzero fault rates."""
-    profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.calm)
+    profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.zeroed_rates)
     return [rate for rate in RATES if getattr(profile, rate) > 0]
 
 
@@ -104,11 +104,13 @@ class _ShrinkSearch:
 
     def _try_zeroing_rates(self, rates: Sequence[str]) -> bool:
         schedule = self.best.schedule
-        return bool(rates) and self._try_with_random_draws(schedule._replace(calm=schedule.calm.union(rates)))
+        return bool(rates) and self._try_with_random_draws(
+            schedule._replace(zeroed_rates=schedule.zeroed_rates.union(rates))
+        )
 
     def minimize_faults(self) -> None:
         """Remove runs of consecutive faults, halving their length, until every remaining fault is needed."""
-        length = len(self.best.struck)
+        length = len(self.best.fault_numbers)
         while length:
             has_removed = self._try_removing_fault_runs(length)
             if length == 1 and not has_removed:
@@ -117,17 +119,17 @@ class _ShrinkSearch:
 
     def _try_removing_fault_runs(self, length: int) -> bool:
         index, has_removed = 0, False
-        while index < len(self.best.struck):
-            schedule, faults = self.best.schedule, self.best.struck[index : index + length]
-            if self._try_with_random_draws(schedule._replace(without=schedule.without.union(faults))):
+        while index < len(self.best.fault_numbers):
+            schedule, faults = self.best.schedule, self.best.fault_numbers[index : index + length]
+            if self._try_with_random_draws(schedule._replace(skipped_faults=schedule.skipped_faults.union(faults))):
                 has_removed = True
             else:
                 index += length
         return has_removed
 
     def _try_with_random_draws(self, schedule: SeededSchedule) -> bool:
-        draws = (self.best.schedule.draw, *range(DRAWS))
-        return any(self._try_schedule(schedule._replace(draw=draw)) for draw in dict.fromkeys(draws))
+        draws = (self.best.schedule.network_seed, *range(DRAWS))
+        return any(self._try_schedule(schedule._replace(network_seed=draw)) for draw in dict.fromkeys(draws))
 
     def _try_schedule(self, schedule: SeededSchedule) -> bool:
         if self.runs >= self._runs_max or time.monotonic() >= self._deadline_s:

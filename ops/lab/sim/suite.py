@@ -61,15 +61,15 @@ SEEDS_PER_TASK = 20
 class SeededSchedule(NamedTuple):
     """The parameters that reproduce one simulation run.
 
-    `without` lists fault numbers to skip, `calm` lists fault rates to set to zero, and `draw` varies message delays and
-    losses. `one_round_trip` takes the workload from `ONE_ROUND_TRIP_LOADS`.
+    `skipped_faults` lists fault numbers to skip, `zeroed_rates` lists fault rates to set to zero, and `network_seed`
+    varies message delays and losses. `one_round_trip` takes the workload from `ONE_ROUND_TRIP_LOADS`.
     """
 
     load: str
     seed: int
-    without: frozenset[int] = frozenset()
-    calm: frozenset[str] = frozenset()
-    draw: int = 0
+    skipped_faults: frozenset[int] = frozenset()
+    zeroed_rates: frozenset[str] = frozenset()
+    network_seed: int = 0
     one_round_trip: bool = False
 
     def __str__(self) -> str:
@@ -77,22 +77,22 @@ class SeededSchedule(NamedTuple):
 
     def command_line_options(self) -> str:
         """Return the `aulario sim` options that run this schedule."""
-        without_option = f" --without {','.join(map(str, sorted(self.without)))}" if self.without else ""
-        calm_option = f" --calm {','.join(sorted(self.calm))}" if self.calm else ""
-        draw = f" --draw {self.draw}" if self.draw else ""
+        without_option = f" --without {','.join(map(str, sorted(self.skipped_faults)))}" if self.skipped_faults else ""
+        calm_option = f" --calm {','.join(sorted(self.zeroed_rates))}" if self.zeroed_rates else ""
+        draw = f" --draw {self.network_seed}" if self.network_seed else ""
         mode = " --one-round-trip" if self.one_round_trip else ""
         return f"--load {self.load} --seed {self.seed}{mode}{without_option}{calm_option}{draw}"
 
 
 class ScheduleFailure(NamedTuple):
-    """A failed simulation: a seeded run or, if `where` is a string, the hand-written schedule of that name.
+    """A failed simulation: a seeded run or, if `schedule` is a string, the hand-written schedule of that name.
 
     `invariant` is the name of the violation, or the type of the exception that production code raised.
     """
 
-    where: SeededSchedule | str
+    schedule: SeededSchedule | str
     invariant: str
-    sentence: str
+    message: str
 
     @classmethod
     def from_error(cls, schedule: SeededSchedule | str, error: Exception) -> ScheduleFailure:
@@ -102,12 +102,12 @@ class ScheduleFailure(NamedTuple):
         return cls(schedule, type(error).__name__, f"{type(error).__name__}: {error}")
 
     def __str__(self) -> str:
-        schedule_name = f"directed schedule {self.where!r}" if isinstance(self.where, str) else str(self.where)
-        return f"{schedule_name}: {self.sentence}"
+        schedule_name = f"directed schedule {self.schedule!r}" if isinstance(self.schedule, str) else str(self.schedule)
+        return f"{schedule_name}: {self.message}"
 
     def replay_command(self, mutant: str | None) -> str:
         """Return the command that reproduces this failure and shows the steps leading to it."""
-        options = "--seeds 0" if isinstance(self.where, str) else f"{self.where.command_line_options()} --trace"
+        options = "--seeds 0" if isinstance(self.schedule, str) else f"{self.schedule.command_line_options()} --trace"
         return f"aulario sim {options}" + (f' --mutant "{mutant}"' if mutant else "")
 
 
@@ -142,15 +142,15 @@ def run_schedule(
     machines, load = LOADS[schedule.load]
     if schedule.one_round_trip:
         load = ONE_ROUND_TRIP_LOADS[schedule.load]
-    profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.calm)
+    profile = FaultProfile.randomized(schedule.seed).without_rates(schedule.zeroed_rates)
     return random_schedule.run(
         schedule.seed,
         machines,
         load(schedule.seed),
         profile=profile,
         trace=trace,
-        without=schedule.without,
-        draw=schedule.draw,
+        without=schedule.skipped_faults,
+        draw=schedule.network_seed,
         struck=struck,
     )
 

@@ -62,21 +62,21 @@ class ExplainedRequest(NamedTuple):
 
     lifecycle: RequestLifecycle
     reason: ResultExplanation
-    others: Sequence[RequestLifecycle]
+    earlier_requests: Sequence[RequestLifecycle]
     shortfall: Shortfall
     schedule: Schedule
     steps: Sequence[LifecycleStep]
-    blocked: Sequence[BlockedRow]
-    past: Sequence[RoomPlacement]
-    people: Sequence[Mapping[str, Any]]
+    blocked_rows: Sequence[BlockedRow]
+    past_placements: Sequence[RoomPlacement]
+    attributions: Sequence[Mapping[str, Any]]
 
 
 class Explanations(NamedTuple):
     """The newest matching requests, the number of older ones omitted, and the room's status if a room was named."""
 
-    explained: Sequence[ExplainedRequest]
-    more: int
-    about: str | None
+    requests: Sequence[ExplainedRequest]
+    omitted_count: int
+    room_status: str | None
 
 
 @click.command()
@@ -103,18 +103,18 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
 
     explanations = query_longest_log(cluster, RequestHistory(), read_explanations)
     if output == JSON:
-        for explanation in explanations.explained:
+        for explanation in explanations.requests:
             print_json(_explanation_json_fields(explanation))
         return
-    if explanations.about is not None:
-        echo(explanations.about)
-    for index, explanation in enumerate(explanations.explained):
-        if index or explanations.about is not None:
+    if explanations.room_status is not None:
+        echo(explanations.room_status)
+    for index, explanation in enumerate(explanations.requests):
+        if index or explanations.room_status is not None:
             click.echo()
         echo("\n".join(_explanation_lines(explanation)))
         _print_shortfall(explanation)
-    if explanations.more:
-        omitted_text = format_count(explanations.more, "older request")
+    if explanations.omitted_count:
+        omitted_text = format_count(explanations.omitted_count, "older request")
         echo(f"\n{omitted_text} left out: `aulario allocations --all` has those that got rooms.")
 
 
@@ -256,13 +256,13 @@ def _explain_request(
     return ExplainedRequest(
         lifecycle=lifecycle,
         reason=reason,
-        others=other_requests,
+        earlier_requests=other_requests,
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
         steps=lifecycle_steps,
-        blocked=blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
-        past=past_placements_of(history, lifecycle.number),
-        people=people,
+        blocked_rows=blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
+        past_placements=past_placements_of(history, lifecycle.number),
+        attributions=people,
     )
 
 
@@ -284,7 +284,7 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
             yield f"dates        {printable_text(phrase)}"
     elif has_weeks_per_meeting(schedule.when.hours):
         yield f"dates        {meetings_in_words(schedule.when, translate)}"
-    for phrase in placements_in_words(explanation.past, None, translate):
+    for phrase in placements_in_words(explanation.past_placements, None, translate):
         yield f"past         {printable_text(phrase)}"
     for name, text in lifecycle.details.items():
         yield printable_text(f"detail       {name}: {text}")
@@ -300,8 +300,13 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
 def _print_shortfall(explanation: ExplainedRequest) -> None:
     shortfall, translate = explanation.shortfall, get_translations(LANGUAGE)
     rows = [
-        {"room": "" if line else rooms, "seats": "" if line else seats, "when": blocker.when, "taken by": blocker.who}
-        for rooms, seats, blockers in explanation.blocked
+        {
+            "room": "" if line else rooms,
+            "seats": "" if line else seats,
+            "when": blocker.when,
+            "taken by": blocker.occupant,
+        }
+        for rooms, seats, blockers in explanation.blocked_rows
         for line, blocker in enumerate(blockers)
     ]
     if rows:
@@ -311,7 +316,7 @@ def _print_shortfall(explanation: ExplainedRequest) -> None:
         click.echo(translate("shortfall.more", count=shortfall.more_blocked))
     if shortfall.competitors:
         echo(f"{translate('request.others')}:")
-    for other in explanation.others:
+    for other in explanation.earlier_requests:
         if other.number in shortfall.competitors:
             requested_text = room_counts_in_words(translate, other.asked_classrooms, other.asked_labs)
             times_text = f" {hours_as_phrase(other.hours, translate)}" if other.hours else ""
@@ -334,12 +339,12 @@ def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
         dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced)
     )
     extra_fields |= non_empty_fields(
-        past=placement_fields(explanation.past, None), details=explanation.lifecycle.details
+        past=placement_fields(explanation.past_placements, None), details=explanation.lifecycle.details
     )
-    extra_fields |= non_empty_fields(people=explanation.people)
+    extra_fields |= non_empty_fields(people=explanation.attributions)
     extra_fields["display_name"] = explanation.lifecycle.display_label
     other_requests = [
-        {name: _to_json_value(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others
+        {name: _to_json_value(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.earlier_requests
     ]
     return {**_record_to_dict(explanation.lifecycle), "reason": reason, "others": other_requests, **extra_fields}
 

@@ -195,7 +195,7 @@ def close(
     during = "" if limits.during is None else pasteable_option("--during", limits.during)
     submit_correction(
         _draft_room_correction("room close", rooms, term, limits, options, build_closure, flags)._replace(
-            during=during
+            during_option=during
         ),
         options.submission_options,
     )
@@ -233,7 +233,7 @@ def reopen(
     if returns is None:
         returns = _prompt_to_move_sections_back(draft, options.cluster)
     if returns:
-        draft = draft._replace(again=draft.again.replace("room reopen", "room reopen --return", 1))
+        draft = draft._replace(retry_command=draft.retry_command.replace("room reopen", "room reopen --return", 1))
     else:
         assert isinstance(draft.command, CorrectPlacements)
         draft = draft._replace(command=draft.command._replace(changes=()))

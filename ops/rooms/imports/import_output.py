@@ -202,7 +202,7 @@ def print_import_suggestions(parsed_file: RequestImport, *, offers_rooms: bool) 
             f"The file names a room for {format_count(parsed_file.named_room_count, 'section')}; "
             "--keep-rooms keeps those rooms."
         )
-    if groups := parsed_file.combinable:
+    if groups := parsed_file.combinable_listings:
         sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], translate)
         echo(f"{sections} sections appear to be taught together, such as {printable_text(example)}.")
         echo(f"--cross-listed would combine them into {format_count(len(groups), 'request')}.\n")
@@ -279,9 +279,9 @@ def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: f
     effects = [
         f"{format_count(number, noun)} {effect}"
         for number, noun, effect in (
-            (len(submission.moved), "allocation", "moved"),
-            (len(submission.amended), "request", "changed"),
-            (len(submission.withdrawn), "missing row", "released"),
+            (len(submission.applied_moves), "allocation", "moved"),
+            (len(submission.amended_ids), "request", "changed"),
+            (len(submission.withdrawn_ids), "missing row", "released"),
         )
         if number
     ]

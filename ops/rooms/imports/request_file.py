@@ -137,10 +137,10 @@ def import_request_file(
     with _open_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
         terminal.target = target._replace(sender=sender)
         exit_code = _send_import_and_report(terminal, preview, output)
-    if parsed_file.left_out:
-        rows = format_count(len(parsed_file.left_out), "row")
+    if parsed_file.skipped_rows:
+        rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
-    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.left_out else OK))
+    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
 
 
 @contextmanager
@@ -186,7 +186,7 @@ def _read_request_file(
         file, partial(new_faculties.read, read), ask=not options.yes, suggest_columns=suggest
     )
     if options.cross_listed:
-        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable)
+        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable_listings)
     if options.keep_rooms:
         parsed_file = parsed_file.with_named_rooms()
     return parsed_file
@@ -256,8 +256,8 @@ class _Terminal:
     """The terminal's part of sending an import (`ImportFrontEnd`)."""
 
     def __init__(self, parsed_file: RequestImport, target: ImportTarget, context: ListContext, *, yes: bool) -> None:
-        self.parsed_file, self.target, self._list_context, self.yes = parsed_file, target, context, yes
-        self.line = ProgressLine()
+        self.parsed_file, self.target, self._list_context, self.skips_confirmation = parsed_file, target, context, yes
+        self.progress_line = ProgressLine()
         self.mismatch_count = 0
 
     def preview(self, options: ImportOptions, earlier: ListPreview | None = None) -> ListPreview | None:
@@ -289,7 +289,7 @@ class _Terminal:
         return read_once_committed(self.target.cluster, start_seq, check) is not False
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
-        with self.line.erase_on_exit():
+        with self.progress_line.erase_on_exit():
             submission.send()
         mismatches, causes = submission.mismatches, []
         if mismatches:
@@ -301,8 +301,8 @@ class _Terminal:
             )
         print_preview_mismatches(mismatches, causes)
         self.mismatch_count += len(mismatches)
-        if submission.moves_refused is not None:
-            echo(f"could not change existing allocations: {printable_text(submission.moves_refused)}", err=True)
+        if submission.move_refusal is not None:
+            echo(f"could not change existing allocations: {printable_text(submission.move_refusal)}", err=True)
         return causes
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
@@ -320,7 +320,7 @@ class _Terminal:
             print_moves(preview)
         requests = format_count(len(preview.rows_to_send), "request")
         question = f"Rooms have changed since the list was shown. Send the other {requests}, too?"
-        return preview if self.yes or click.confirm(question, err=True) else None
+        return preview if self.skips_confirmation or click.confirm(question, err=True) else None
 
 
 def _summarize_preview(preview: ListPreview | None) -> str:
@@ -343,10 +343,10 @@ def _send_import_and_report(terminal: _Terminal, preview: ListPreview | None, ou
         terminal.target,
         preview,
         operator=OPERATOR,
-        pauses_on_mismatch=not terminal.yes or bool(preview and (preview.plan or preview.planned_rooms)),
-        progress=lambda sent_count: terminal.line.show(f"Sent {sent_count} of {submission.total}"),
+        pauses_on_mismatch=not terminal.skips_confirmation or bool(preview and (preview.plan or preview.planned_rooms)),
+        progress=lambda sent_count: terminal.progress_line.show(f"Sent {sent_count} of {submission.total}"),
     )
-    send_import(submission, terminal, is_unattended=terminal.yes)
+    send_import(submission, terminal, is_unattended=terminal.skips_confirmation)
     report = ImportReport(parsed_file, preview, _SAY, submission)
     if output == JSON:
         print_json_results(report, _read_stored_receipts(submission.preview, terminal.target))
@@ -381,7 +381,7 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
             err=True,
         )
         if submission.is_halted:
-            is_refused = submission.takes_whole_week or submission.mismatches or submission.moves_refused is not None
+            is_refused = submission.takes_whole_week or submission.mismatches or submission.move_refusal is not None
             return REFUSED if is_refused else UNREACHABLE
         return INTERRUPTED if any(row.status == PENDING for row in report.rows) else UNREACHABLE
     has_problems = (
@@ -407,10 +407,10 @@ def _print_preview(
     print_combined_sections(report.newly_combined_classes)
     print_import_suggestions(parsed_file, offers_rooms=not keeps_rooms and report.would_keeping_rooms_matter)
     print_column_mapping(parsed_file.columns)
-    if parsed_file.left_out:
-        echo(f"{format_count(len(parsed_file.left_out), 'row')} left out:")
-        rows = list(map(_skipped_row, parsed_file.left_out, report.unclear))
-        kept = ["keeps"] if any(row.rooms for row in report.unclear) else []
+    if parsed_file.skipped_rows:
+        echo(f"{format_count(len(parsed_file.skipped_rows), 'row')} left out:")
+        rows = list(map(_skipped_row, parsed_file.skipped_rows, report.unreadable_rows))
+        kept = ["keeps"] if any(row.rooms for row in report.unreadable_rows) else []
         print_table(rows, ("line", "program", "group", "hours", *kept, "why"))
     _print_requests(parsed_file, report, preview, faculties)
     print_diagnostics(parsed_file.notes, parsed_file.problems)
@@ -446,7 +446,7 @@ def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
         "line": result.line,
         "program": row.program,
         "group": row.group,
-        "hours": row.typed,
+        "hours": row.times_text,
         "keeps": abbreviate_room_ids(result.rooms),
         "why": result.reason,
     }

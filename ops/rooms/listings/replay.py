@@ -44,13 +44,13 @@ SLOW_S: Final = 3.0
 
 
 class RebuiltState(NamedTuple):
-    """The outcome of a replay. `uncommitted` counts stored events after the commit point, if it ran to the end."""
+    """The outcome of a replay. `uncommitted_count` counts the events after the commit point, if it ran to the end."""
 
     history: RequestHistory
-    verified: str
+    verification_summary: str
     """A sentence that says what was verified."""
     since_seq: int | None
-    uncommitted: int
+    uncommitted_count: int
     has_skipped_changes: bool
 
 
@@ -154,7 +154,10 @@ def _replay_and_verify(
     gc.disable()  # the state only grows, so collections would rescan it for nothing
     with open_log_readonly(source.data_dir) as log:
         check_backup_is_complete(source.data_dir, log)
-        commit_seq, end_seq = last_seq_to_read(log, source.held), last_seq_to_read(log, source.held, log_point)
+        commit_seq, end_seq = (
+            last_seq_to_read(log, source.replicated_seq),
+            last_seq_to_read(log, source.replicated_seq, log_point),
+        )
         since_seq = None if since_point is None else since_point.resolve_seq(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)

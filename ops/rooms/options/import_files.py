@@ -181,8 +181,8 @@ def _column_option_hint(error: InvalidImportFile) -> str:
             return "; add a Days or Date column"
         return "; give the columns titles such as Course, Students and Hours, or name them with --columns"
     options = " ".join((f"--columns {printable_text(shlex.quote(error.columns))}", *error.required_options))
-    if code == "no_column" and error.diagnostic.about[0] not in fields:
-        return f"; write {error.diagnostic.about[0]} in its place in {options}"
+    if code == "no_column" and error.diagnostic.values[0] not in fields:
+        return f"; write {error.diagnostic.values[0]} in its place in {options}"
     return f"; name the columns, as in {options}"
 
 
@@ -218,7 +218,7 @@ def print_diagnostics(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic
 def diagnostics_to_json(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:
     """Convert import diagnostics to JSON-serializable dicts."""
     return [
-        {"code": remark.code, "about": remark.about, "lines": remark.lines, "sentence": str(remark)}
+        {"code": remark.code, "about": remark.values, "lines": remark.lines, "sentence": str(remark)}
         for remark in remarks
     ]
 

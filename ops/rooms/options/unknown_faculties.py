@@ -58,7 +58,7 @@ class FacultiesToAdd:
         self._is_offer_accepted = bool(self._offer.names) and self._confirm_offer()
         if not self._is_offer_accepted:
             return parsed_file
-        faculties = {**self.config.logged.faculties, **self._offer.planned}
+        faculties = {**self.config.logged.faculties, **self._offer.names_by_new_id}
         self.config = replace(self.config, logged=self.config.logged._replace(faculties=faculties))
         return read(data, faculties=self.config.faculty_names(), **options)
 
@@ -106,9 +106,8 @@ class FacultiesToAdd:
             remedy = f"correct the file, or create it with --add-faculty {quote(name)}"
             yield printable_text(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
         if self._is_offer_accepted:
-            yield printable_text(
-                f"faculties to add: {', '.join(f'{name} (id {number})' for number, name in offer.planned.items())}"
-            )
+            labels = [f"{name} (id {number})" for number, name in offer.names_by_new_id.items()]
+            yield printable_text(f"faculties to add: {', '.join(labels)}")
         elif offer.error is not None:
             yield printable_text(f"cannot add the file's unknown faculties: {offer.error}")
         elif offer.names:

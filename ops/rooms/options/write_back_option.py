@@ -110,5 +110,5 @@ def print_file_with_rooms(
     if result.copy.converted_to is not None:
         click.echo(f"warning  {_CONVERSIONS[result.copy.converted_to]}", err=True)
     click.echo(result.copy.data, nl=False)
-    summary = f"{format_count(result.with_room, 'row')} with a room, {result.without_room} without"
+    summary = f"{format_count(result.rows_with_room, 'row')} with a room, {result.rows_without_room} without"
     click.echo(f"{into.path}, term {printable_text(term)}: {summary}", err=True)

@@ -64,14 +64,14 @@ class ImportTarget(NamedTuple):
 
     config: ClusterConfig
     cluster: ClusterOptions
-    asked_term: str | None
+    requested_term: str | None
     since: str = ""
     sender: Sender = Sender()
 
     @property
     def term(self) -> str:
         """The requested term, or else the current one."""
-        return self.config.current_term if self.asked_term is None else self.asked_term
+        return self.config.current_term if self.requested_term is None else self.requested_term
 
 
 class ImportRefused(CommandExit):
@@ -135,14 +135,14 @@ class BulkSubmission:
         self.ignored_notes: dict[str, str] = {}
         """What an older faculty or server ignored, by transaction id."""
         self.results: dict[str, Res] = {}
-        self.moved: list[PreviewMove] = []
-        self.amended: set[str] = set()
+        self.applied_moves: list[PreviewMove] = []
+        self.amended_ids: set[str] = set()
         """The transaction ids of the requests that have been amended."""
         self.amendment_seqs: list[int] = []
         """The events that amended them."""
-        self.withdrawn: set[str] = set()
+        self.withdrawn_ids: set[str] = set()
         """The transaction ids of the missing rows that have been released or dismissed."""
-        self.moves_refused: str | None = None
+        self.move_refusal: str | None = None
         """Why the servers refused moves or amendments. Nothing more is sent; preview the import again."""
         self.is_halted = False
         """True if submission stopped early for a reason other than a signal."""
@@ -223,7 +223,7 @@ class BulkSubmission:
     @property
     def _should_halt(self) -> bool:
         """Whether to stop submitting, because a result differs from the preview or too many requests are unanswered."""
-        is_stuck = self.takes_whole_week or self.moves_refused is not None or self._unanswered_count >= SILENT_MAX
+        is_stuck = self.takes_whole_week or self.move_refusal is not None or self._unanswered_count >= SILENT_MAX
         return is_stuck or (self.pauses_on_mismatch and bool(self.mismatches))
 
     def start(self) -> int:
@@ -269,7 +269,7 @@ class BulkSubmission:
 
         Raise CommandExit if a faculty or the servers are unreachable or a release fails, or KeysError.
         """
-        self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
+        self._unanswered_count, self.is_halted, self.move_refusal = 0, False, None
         self.mismatches.clear()
         self._require_keys()
         is_replaced = (
@@ -338,11 +338,11 @@ class BulkSubmission:
                     )
                     answer = self._ask_primary(correction_request(command), principal, sockets)
                     if isinstance(answer, Res):
-                        self.moves_refused = answer.reason or answer.status
+                        self.move_refusal = answer.reason or answer.status
                         return False
                 else:
                     self._release_allocation(transaction_id, faculty_id, ROW_MISSING, sockets)
-                self.withdrawn.add(self._bookings_to_withdraw.popleft().transaction_id)
+                self.withdrawn_ids.add(self._bookings_to_withdraw.popleft().transaction_id)
         return True
 
     def _send_corrections(self, corrections: deque[CorrectPlacements]) -> bool:
@@ -356,12 +356,12 @@ class BulkSubmission:
                 )
                 answer = self._ask_primary(correction_request(command), principal, sockets)
                 if isinstance(answer, Res):
-                    self.moves_refused = answer.reason or answer.status
+                    self.move_refusal = answer.reason or answer.status
                     return False
                 corrections.popleft()
                 if isinstance(answer, TermChangeReply) and answer.receipt is not None:
                     self.amendment_seqs.append(answer.receipt.seq)
-                self.amended.update(amendment.transaction_id for amendment in batch)
+                self.amended_ids.update(amendment.transaction_id for amendment in batch)
                 for change in changes:  # a later step repeats the request, to fetch its new room
                     self.results.pop(change.transaction_id, None)
         return True
@@ -414,9 +414,9 @@ class BulkSubmission:
         with context() as sockets:
             answer = self._ask_primary(correction_request(correction), self._require_operator, sockets)
         if isinstance(answer, Res):
-            self.moves_refused = answer.reason or answer.status
+            self.move_refusal = answer.reason or answer.status
             return
-        self.moved += self._moves
+        self.applied_moves += self._moves
         self._moves = ()
         outdated_ids = [
             change.transaction_id
@@ -537,7 +537,7 @@ class BulkSubmission:
             and (note := ignored_requirements_warning(self._build_program_request(request), response))
         ):
             self.ignored_notes[response.transaction_id] = note
-        is_amended = response.transaction_id in self.amended
+        is_amended = response.transaction_id in self.amended_ids
         if (
             previewed_result
             and not _is_unresolved(response)

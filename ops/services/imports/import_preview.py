@@ -54,7 +54,7 @@ def preview_import(
 
 def unreadable_row_sections(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:
     """Return the sections that the rows which could not be read stand for, as in `ListContext.unclear`."""
-    return frozenset(map(unreadable_row_section, parsed_file.left_out))
+    return frozenset(map(unreadable_row_section, parsed_file.skipped_rows))
 
 
 def unreadable_row_section(row: SkippedRow) -> tuple[int | None, str]:

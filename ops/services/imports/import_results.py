@@ -84,8 +84,8 @@ class RowResult(NamedTuple):
 class ImportReport:
     """The results of an import: previewed ones, or with a `submission`, actual ones.
 
-    `preview` is the one that the user saw first. `rows` has a result for each request of `parsed_file`, and `unclear`
-    for each row that it leaves out.
+    `preview` is the one that the user saw first. `rows` has a result for each request of `parsed_file`, and
+    `unreadable_rows` for each row that it leaves out.
     """
 
     def __init__(
@@ -97,7 +97,9 @@ class ImportReport:
     ) -> None:
         self._parsed_file, self._preview = parsed_file, preview
         self._translate, self._submission = translate, submission
-        self._sections_of_classes = {request.transaction_id: members for members, request in parsed_file.combined}
+        self._sections_of_classes = {
+            request.transaction_id: members for members, request in parsed_file.combined_listings
+        }
         self.calendar = None if preview is None else preview.calendar
         self._room_shortages = (
             {} if preview is None else (submission.preview if submission else preview).unassigned_reasons
@@ -109,17 +111,17 @@ class ImportReport:
             self.rows = [
                 self._build_row_result(index, row, latest_rows[index]) for index, row in enumerate(preview.rows)
             ]
-        self.missing = list(map(self._missing_booking_result, preview.missing if preview else ()))
+        self.missing_bookings = list(map(self._missing_booking_result, preview.missing if preview else ()))
         self._bookings_of_unreadable_rows = defaultdict[tuple[int | None, str], list[UnpairedBooking]](list)
         for key, booking in preview.unclear if preview else ():
             self._bookings_of_unreadable_rows[key].append(booking)
-        self.unclear = list(map(self._unreadable_row_result, parsed_file.left_out))
+        self.unreadable_rows = list(map(self._unreadable_row_result, parsed_file.skipped_rows))
 
     @cached_property
     def results_by_kind(self) -> Mapping[RowKind, Sequence[RowResult]]:
         """All results by kind, including the kinds that do not occur."""
         groups: dict[RowKind, list[RowResult]] = {kind: [] for kind in RowKind}
-        for row in (*self.rows, *self.missing, *self.unclear):
+        for row in (*self.rows, *self.missing_bookings, *self.unreadable_rows):
             groups[row.kind].append(row)
         return groups
 
@@ -148,7 +150,9 @@ class ImportReport:
         """The cross-listed classes that the import requests or changes."""
         rows = zip(self._parsed_file.requests, self.rows, strict=True)
         repeated_ids = {request.transaction_id for request, row in rows if row.is_repeated}
-        return [group for group in self._parsed_file.combined if group.request.transaction_id not in repeated_ids]
+        return [
+            group for group in self._parsed_file.combined_listings if group.request.transaction_id not in repeated_ids
+        ]
 
     def notes_for_kinds(self, *kinds: RowKind) -> Mapping[str, Sequence[RowResult]]:
         """Return the distinct notes on the rows of these kinds, each with its rows."""
@@ -314,7 +318,7 @@ class ImportReport:
         if self._submission is None:
             is_withdrawn = self._preview.options.releases_missing
         else:
-            is_withdrawn = booking.transaction_id in self._submission.withdrawn
+            is_withdrawn = booking.transaction_id in self._submission.withdrawn_ids
         status = CANCELED if is_withdrawn else DENIED if booking.is_denied else ACCEPTED
         request = ImportedRequest(0, booking.transaction_id, booking.faculty_id, booking.program, 0, 0, booking.fit)
         return RowResult(
@@ -331,7 +335,7 @@ class ImportReport:
     def _unreadable_row_result(self, row: SkippedRow) -> RowResult:
         bookings = self._bookings_of_unreadable_rows.get(unreadable_row_section(row), [])
         rooms = list(dict.fromkeys(room for booking in bookings for room in booking.rooms))
-        remarks = [remark._replace(lines=(), sheet=None) for remark in row.why]
+        remarks = [remark._replace(lines=(), sheet=None) for remark in row.reasons]
         return RowResult(
             RowKind.UNCLEAR,
             row.row.line,

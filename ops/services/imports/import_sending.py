@@ -63,14 +63,14 @@ def send_import(
         causes = front_end.send(submission)
         if submission.is_complete or submission.takes_whole_week:
             return
-        if not (submission.is_halted and (submission.mismatches or submission.moves_refused is not None)):
+        if not (submission.is_halted and (submission.mismatches or submission.move_refusal is not None)):
             if resumes and len(submission.unresolved_requests) < unresolved_count:
                 continue  # a failover only interrupted the list
             return
         if is_unattended and attempt > REPLANS_MAX:
             return
         options = options_for_remaining_rows(submission.preview.options, causes)
-        if all(booking.transaction_id in submission.withdrawn for booking in submission.preview.withdrawn_bookings):
+        if all(booking.transaction_id in submission.withdrawn_ids for booking in submission.preview.withdrawn_bookings):
             options = options._replace(releases_missing=False)  # only what the first preview showed is released
         if is_unattended and attempt == REPLANS_MAX:
             options, submission.pauses_on_mismatch = options._replace(move=False), False

@@ -54,13 +54,13 @@ class UndoPlan(NamedTuple):
     """The steps of an undo in order, and the changes that it leaves alone."""
 
     steps: Sequence[UndoStep]
-    left_alone: Sequence[ImportChange]
+    skipped_changes: Sequence[ImportChange]
 
     def all_changes(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
         """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
         refused_keys = {change[:2] for change in refused}
         undone = [change for step in self.steps for change in step.changes if change[:2] not in refused_keys]
-        return [*self.left_alone, *refused, *undone]
+        return [*self.skipped_changes, *refused, *undone]
 
 
 def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -> UndoPlan:
@@ -79,8 +79,8 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
 
 def _find_half_undone_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Obstacle | None]:
     """Return obstacles for the planned changes that would undo only one half of a replacement."""
-    blocked = {change.request: change for change in plan.left_alone if change.action == UndoAction.REINSTATE}
-    replaced_for_good = {request for change in plan.left_alone for request in change.replaces}
+    blocked = {change.request: change for change in plan.skipped_changes if change.action == UndoAction.REINSTATE}
+    replaced_for_good = {request for change in plan.skipped_changes for request in change.replaces}
     obstacles: dict[tuple[UndoAction, int], Obstacle | None] = {}
     for change in (change for step in plan.steps for change in step.changes):
         if change.action == UndoAction.REINSTATE and change.request in replaced_for_good:

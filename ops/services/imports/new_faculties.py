@@ -19,22 +19,22 @@ class FacultyOffer(NamedTuple):
 
     names: The faculties to add.
     typos: Names that are not offered, each with the faculty that was probably meant.
-    planned: The names by the ids that they would get; empty if there is an `error`.
+    names_by_new_id: The names by the ids that they would get; empty if there is an `error`.
     error: Why the faculties cannot be added.
     """
 
     names: Sequence[str]
     typos: Mapping[str, str]
-    planned: Mapping[int, str] = {}
+    names_by_new_id: Mapping[int, str] = {}
     error: str | None = None
 
     @property
     def can_add(self) -> bool:
-        return bool(self.planned)
+        return bool(self.names_by_new_id)
 
     @property
     def to_directory_change(self) -> FacultiesAdded:
-        return FacultiesAdded(tuple(self.planned.items()))
+        return FacultiesAdded(tuple(self.names_by_new_id.items()))
 
 
 def plan_new_faculties(

@@ -19,9 +19,9 @@ class PreviewMismatch(NamedTuple):
     """An imported request whose result differs from the preview."""
 
     request: ImportedRequest
-    previewed: Result
-    actual: Res
-    planned: str | None = None
+    previewed_result: Result
+    actual_result: Res
+    planned_room: str | None = None
 
 
 class MismatchCause(NamedTuple):

@@ -48,8 +48,8 @@ class FileWithRooms(NamedTuple):
 
     copy: FileCopy
     notes: Sequence[Diagnostic]
-    with_room: int
-    without_room: int
+    rows_with_room: int
+    rows_without_room: int
 
 
 def copy_file_with_rooms(
@@ -123,8 +123,8 @@ def _skipped_rows(
     notes = [note for note in imported.notes if note.code in _SKIPPED]
     errors = [
         error._replace(lines=(skipped.row.line,), sheet=skipped.row.sheet)
-        for skipped in imported.left_out
-        for error in skipped.why
+        for skipped in imported.skipped_rows
+        for error in skipped.reasons
     ]
     reasons = defaultdict[SourceRow, list[str]](list)
     for diagnostic in (*notes, *imported.problems, *errors):

@@ -58,7 +58,7 @@ class ImportSender:
         for start in range(0, len(submission.mismatches), MISMATCHES_PER_TURN):
             mismatches = submission.mismatches[start : start + MISMATCHES_PER_TURN]
             causes += self._run_on_event_loop(self._find_mismatch_causes(mismatches))
-        self._import_job.differences += zip(submission.mismatches, causes, strict=True)
+        self._import_job.mismatches += zip(submission.mismatches, causes, strict=True)
         return causes
 
     def _run_on_event_loop(self, reading: Coroutine[None, None, _Result]) -> _Result:
@@ -79,6 +79,6 @@ class ImportSender:
         preview = job.preview_remaining_rows(self._config, options, earlier)
         if preview is None or self._approve_preview(preview):
             return preview
-        job.refusal = None if job.submission is None else job.submission.moves_refused
+        job.refusal = None if job.submission is None else job.submission.move_refusal
         job.options, job.preview, job.submission, job.version = options, preview, None, job.version + 1
         return None

@@ -50,7 +50,7 @@ class PlanningProgress(NamedTuple):
     """The planner's phase, or None before it starts, and the number of sections that have a room so far."""
 
     phase: Phase | None = None
-    assigned: int = 0
+    assigned_count: int = 0
 
 
 @dataclass(slots=True)
@@ -60,16 +60,17 @@ class ImportJob:
     - `whole_term`: whether it also applies to the days of a running term that are over
     - `preview`: the latest finished preview; None if no local log is readable
     - `version`: the number of previews started, with which a form names the preview that the user saw
-    - `planning`: set while a preview is being computed
-    - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines`), also those
+    - `planning_progress`: set while a preview is being computed
+    - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines_sections`), also
+      those
       that seem to be double-booked (`combines_clashes`), or to keep its rooms (`keeps_rooms`)
     - `awaits_choices`: whether the user has yet to make these choices, which precede the first preview
-    - `differences`: the results that differ from the preview, each with its cause
+    - `mismatches`: the results that differ from the preview, each with its cause
     - `submission`: set once sending has started
     - `refusal`: why the servers refused the changes of an earlier preview
     - `was_outdated`: whether the preview replaces one that the user confirmed, and that could no longer be sent
     - `error`: the error that stopped the sending
-    - `refused`: its code, if the primary accepts nothing more of this submission
+    - `error_code`: its code, if the primary accepts nothing more of this submission
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
 
@@ -80,22 +81,22 @@ class ImportJob:
     whole_term: bool = False
     preview: ListPreview | None = None
     version: int = 0
-    planning: PlanningProgress | None = None
+    planning_progress: PlanningProgress | None = None
     file_as_read: RequestImport | None = None
-    combines: bool = False
+    combines_sections: bool = False
     combines_clashes: bool = False
     keeps_rooms: bool = False
     awaits_choices: bool = False
     context: ListContext = field(default_factory=ListContext)
     is_sending: bool = False
-    differences: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
+    mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     submission: BulkSubmission | None = None
     refusal: str | None = None
     was_outdated: bool = False
     error: str | None = None
-    refused: str | None = None
+    error_code: str | None = None
     review: FileReview | None = None
-    unknown: UnknownFaculties | None = None
+    unknown_faculties: UnknownFaculties | None = None
     file: ImportFile | None = None
     stored_key: str | None = None
     store_error: str | None = None
@@ -116,14 +117,14 @@ class ImportJob:
     def has_file_choices(self) -> bool:
         """Whether the file names rooms that could be kept, or has sections that could be combined."""
         parsed_file = self.file_as_read or self.parsed_file
-        return bool(parsed_file.named_room_count or parsed_file.combinable)
+        return bool(parsed_file.named_room_count or parsed_file.combinable_listings)
 
     def apply_file_choices(self) -> None:
         """Apply the user's choices to the file as it was read. Refresh the preview afterwards."""
         parsed_file = self.file_as_read = self.file_as_read or self.parsed_file
         if self.keeps_rooms:
             parsed_file = parsed_file.with_named_rooms()
-        groups = parsed_file.combinable_groups(clashing=False) if self.combines else []
+        groups = parsed_file.combinable_groups(clashing=False) if self.combines_sections else []
         if self.combines_clashes:
             groups += parsed_file.combinable_groups(clashing=True)
         self.parsed_file = parsed_file.with_combined_sections(groups)
@@ -142,8 +143,8 @@ class ImportJob:
         self.options = self.options._replace(since=default_start_date(whole_term=self.whole_term))
         self.context = self.context._replace(unclear=unreadable_row_sections(self.parsed_file))
         self.record_history_head(history)
-        self.planning, self.submission, self.error = PlanningProgress(), None, None
-        self.differences, self.refusal, self.refused, self.was_outdated = [], None, None, False
+        self.planning_progress, self.submission, self.error = PlanningProgress(), None, None
+        self.mismatches, self.refusal, self.error_code, self.was_outdated = [], None, None, False
         self._preview_ready.clear()
         await run_in_threadpool(_preview_slots.acquire)
         threading.Thread(target=self._compute_and_store_preview, args=(config, earlier_preview), daemon=True).start()
@@ -166,7 +167,7 @@ class ImportJob:
 
     async def wait_for_preview(self, wait_s: float = PREVIEW_WAIT_S) -> None:
         """Wait up to `wait_s` for the preview that is being computed, if any."""
-        if self.planning is not None:
+        if self.planning_progress is not None:
             await run_in_threadpool(self._preview_ready.wait, wait_s)
 
     def _compute_and_store_preview(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
@@ -174,7 +175,7 @@ class ImportJob:
         try:
             preview = self._preview_in_child(config, self.options, earlier_preview)
         finally:
-            self.preview, self.planning = preview, None
+            self.preview, self.planning_progress = preview, None
             self._preview_ready.set()
             _preview_slots.release()
 
@@ -186,7 +187,7 @@ class ImportJob:
             try:
                 return self._preview_in_child(config, options, earlier)
             finally:
-                self.planning = None
+                self.planning_progress = None
 
     def _preview_in_child(
         self, config: ClusterConfig, options: ImportOptions, earlier_preview: ListPreview | None
@@ -207,7 +208,7 @@ class ImportJob:
                 SubprocessIterator(path_for_crash_message(local_log_directories(config)), dry_run, detached=True)
             ) as child:
                 while isinstance(item := next(child), PlanningProgress):
-                    self.planning = item
+                    self.planning_progress = item
                 return item
         except (SubprocessKilled, EsError, OSError, CommandExit):
             return None

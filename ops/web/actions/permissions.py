@@ -15,11 +15,11 @@ from projections.rooms.queries.requests import RequestLifecycle
 
 def is_operator_or_auditor(person: SignedInUser) -> bool:
     """Return whether the user is an operator or an auditor, whose work is not limited to some faculties."""
-    return any(principal.kind in ("operator", "auditor") for principal in person.speaks_as)
+    return any(principal.kind in ("operator", "auditor") for principal in person.identities)
 
 
 def may_request_rooms(person: SignedInUser) -> bool:
-    return any(principal.kind == "program" for principal in person.speaks_as)
+    return any(principal.kind == "program" for principal in person.identities)
 
 
 def principal_for_faculty(person: SignedInUser | None, faculty_id: int) -> Principal | None:

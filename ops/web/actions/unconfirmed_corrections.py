@@ -88,7 +88,7 @@ class CorrectionPreviews:
 
     def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
         self._config, self._history = config, follower.history
-        self.pending: Uploads[PendingCorrection] = Uploads()
+        self.pending_corrections: Uploads[PendingCorrection] = Uploads()
         self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
 
     async def preview(self, origin: CorrectionOrigin, command: CorrectPlacements) -> Response | Res:
@@ -113,7 +113,7 @@ class CorrectionPreviews:
             alternatives=result.alternatives,
             rejected_requests=result.rejected_requests,
         )
-        key = self.pending.store(pending_correction)
+        key = self.pending_corrections.store(pending_correction)
         return RedirectResponse(f"{PATH}/{key}", 303)
 
     def redirect_if_changed_since(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:

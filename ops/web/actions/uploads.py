@@ -57,13 +57,13 @@ class Uploads(Generic[Upload]):
 class FileReview(NamedTuple):
     """What the top of a preview shows about its file.
 
-    action: The address to which the upload form posts.
-    address: The address of the page for choosing the file's columns and sheets.
+    upload_url: The address to which the upload form posts.
+    columns_url: The address of the page for choosing the file's columns and sheets.
     all_sheets_form: The form fields that read the other sheets with the same columns too; empty if there are none.
     """
 
-    action: str
-    address: str
+    upload_url: str
+    columns_url: str
     notes: Sequence[Diagnostic]
     all_sheets_form: Mapping[str, str]
 

@@ -54,4 +54,6 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         api.is_stopping = lambda: hub.is_closed
         yield
 
-    return WebApp(name="api", folder=Path(__file__).parent, routes=(), running=lifespan, api=Dispatcher(api, ENDPOINTS))
+    return WebApp(
+        name="api", folder=Path(__file__).parent, routes=(), lifespan=lifespan, api=Dispatcher(api, ENDPOINTS)
+    )

@@ -116,7 +116,7 @@ class Dispatcher:
         scheme, _, secret = request.headers.get("authorization", "").partition(" ")
         if scheme.lower() != "bearer":
             raise unauthorized_error()
-        grants = self._api.people.grants
+        grants = self._api.sessions.grants
         token = grants.find(TOKEN, hash_secret(secret.strip()))
         if token is None:
             self._api.require_current_data()  # the unread part of the log may have the token

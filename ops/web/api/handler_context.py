@@ -39,7 +39,7 @@ class ApiContext:
         self.room_maps = RoomMapBuilder(follower, config)
         self.configured_rooms = configured_catalog(config).current_rooms
         self.commands = CommandSender(config, follower, WRITE_WAIT_S)
-        self.people = UserSessions(config, directory, FollowedGrantLog(config, follower))
+        self.sessions = UserSessions(config, directory, FollowedGrantLog(config, follower))
         self.workers = ForkedWorkerPool()
         self.is_stopping: Callable[[], bool] = lambda: False
         self._services: dict[object, Any] = {}
@@ -53,7 +53,7 @@ class ApiContext:
 
     def require_current_data(self) -> None:
         """Raise a 503 if the read model may lack events. Just after startup, every room would appear free."""
-        read_us = self.follower.freshness().since_us
+        read_us = self.follower.freshness().last_live_us
         if read_us is None or not self.follower.has_caught_up():
             raise unavailable_error("the web server is still reading the log")
         if time.time() - read_us / 1_000_000 > STALE_S:
@@ -82,7 +82,7 @@ class Call(NamedTuple):
 
     def without_revoked_principals(self) -> Call:
         """Return the call without the principals that were revoked while it waited. Raises a 401 if none is left."""
-        token = self.api.people.grants.find(TOKEN, self.token.hash)
+        token = self.api.sessions.grants.find(TOKEN, self.token.hash)
         if token is None:
             raise unauthorized_error()
         return self._replace(token=token)
@@ -94,4 +94,4 @@ class Call(NamedTuple):
 
     def record_in_audit_trail(self, act: str, **details: Any) -> None:
         """Append a write to the audit trail, with the token's name. Call this before sending it. Raises OSError."""
-        self.api.people.record_in_audit_trail(self.person, act, **details)
+        self.api.sessions.record_in_audit_trail(self.person, act, **details)

@@ -36,7 +36,7 @@ TRY_LATER: Final = 1013
 
 def build_app(chat_state: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
-    people, open_pages = ChatUserSessions(chat_state.place), OpenPageLimiter()
+    people, open_pages = ChatUserSessions(chat_state.location), OpenPageLimiter()
     sockets: Sockets
     message_reader: MessageHistoryReader
 
@@ -106,7 +106,7 @@ def build_app(chat_state: SharedChatState) -> WebApp:
     async def lifespan(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
         nonlocal sockets, message_reader
         with open_sockets() as sockets:
-            message_reader = MessageHistoryReader(chat_state.place.config, sockets)
+            message_reader = MessageHistoryReader(chat_state.location.config, sockets)
             chat_state.announcer.start(sockets)
             yield
             await chat_state.announcer.stop()
@@ -123,10 +123,12 @@ def build_app(chat_state: SharedChatState) -> WebApp:
             WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
         ],
         navigation=[
-            NavigationEntry(landing_page.PATH, "chat.people.title", is_for=partial(landing_page.may_use_chat, people))
+            NavigationEntry(
+                landing_page.PATH, "chat.people.title", is_visible_to=partial(landing_page.may_use_chat, people)
+            )
         ],
-        running=lifespan,
-        own_people=PATH,
+        lifespan=lifespan,
+        own_authentication_path=PATH,
     )
 
 

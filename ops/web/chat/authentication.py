@@ -31,8 +31,8 @@ class ChatUserSessions:
     def __init__(self, location: ChatLocation) -> None:
         """Load the cookie signing key. Raises OSError."""
         self._key_directory: Path = location.config.keys
-        self._cluster_directory = location.campus
-        self._cookie_signer: URLSafeTimedSerializer = load_cookie_signer(location.campus, "chat")
+        self._cluster_directory = location.rooms_directory
+        self._cookie_signer: URLSafeTimedSerializer = load_cookie_signer(location.rooms_directory, "chat")
         self._fingerprints_by_principal: dict[Principal, str] = {}
 
     def list_participants(self) -> Sequence[Principal]:
@@ -81,7 +81,7 @@ class ChatUserSessions:
         """
         if person is None or person.name is None:
             return ()
-        identities = [identity for identity in person.speaks_as if identity.kind in PERSONS]
+        identities = [identity for identity in person.identities if identity.kind in PERSONS]
         if not identities and (same_name := _parse_person(f"{USER}:{normalize_nfc(person.name)}")):
             identities = [same_name]
         return [identity for identity in identities if self._has_allowed_key(identity)]

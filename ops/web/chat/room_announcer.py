@@ -62,7 +62,7 @@ class RoomAnnouncer:
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, location: ChatLocation) -> None:
         self._follower, self._map_builder, self._chat_location = follower, map_builder, location
-        self._last_announced_seq_file: Path = web_directory(location.campus) / "announced"
+        self._last_announced_seq_file: Path = web_directory(location.rooms_directory) / "announced"
         self._task: asyncio.Task[None]
         self._started_us = 0
         self._translation_cache: OrderedDict[str, Mapping[str, str]] = OrderedDict()

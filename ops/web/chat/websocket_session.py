@@ -55,10 +55,10 @@ Frame: TypeAlias = Mapping[str, Any]
 class SharedChatState(NamedTuple):
     """Objects shared by all open chat pages."""
 
-    place: ChatLocation
-    rooms: ProgramScheduleCache
+    location: ChatLocation
+    schedules: ProgramScheduleCache
     announcer: RoomAnnouncer
-    sendings: SendDeduplicator
+    deduplicator: SendDeduplicator
 
 
 class WebSocketSession:
@@ -86,7 +86,7 @@ class WebSocketSession:
 
         self._displayed_schedule: ProgramSchedule | None = None
         self._chat_client: User | Censor | Advertiser
-        config = shared.place.config
+        config = shared.location.config
         if principal.kind == USER:
             self._chat_client = User(config, principal.name, sockets, self._on_event)
         elif principal.kind == CENSOR:
@@ -189,11 +189,13 @@ class WebSocketSession:
 
     def _sort_groups(self, groups: Iterable[str]) -> Sequence[str]:
         """Sort groups by name, with programs first, because most people come to look up their program's rooms."""
-        return sorted(groups, key=lambda group: (not self._chat_state.rooms.is_program(group), fold_for_search(group)))
+        return sorted(
+            groups, key=lambda group: (not self._chat_state.schedules.is_program(group), fold_for_search(group))
+        )
 
     def _send_schedule_if_changed(self) -> None:
         """Send the page the room schedule of the program whose group it displays, if the schedule has changed."""
-        rooms = self._chat_state.rooms.get_schedule(self._displayed_group, self._translate)
+        rooms = self._chat_state.schedules.get_schedule(self._displayed_group, self._translate)
         if rooms is not None and rooms != self._displayed_schedule:
             self._queue_frame({"tipo": "ROOMS", "group": self._displayed_group, **rooms._asdict()})
         self._displayed_schedule = rooms
@@ -252,7 +254,7 @@ class WebSocketSession:
                 return {"messages": await self._read_recent_messages(group)} if fields.get("earlier") else {}
             case (User() | Advertiser()) as writer, "send":
                 name = str(self._principal), str(fields.get("name"))
-                screens = await self._chat_state.sendings.send(writer, name, group, text)
+                screens = await self._chat_state.deduplicator.send(writer, name, group, text)
                 return {"screens": screens}
             case User() as user, "members":
                 membership = await user.members(group)
@@ -262,7 +264,7 @@ class WebSocketSession:
                 await user.logout()
             case Censor() as censor, "follow":
                 await censor.follow(group, displayed)
-                notes = read_censor_notes(self._chat_state.place.directory, self._principal.name, group)
+                notes = read_censor_notes(self._chat_state.location.directory, self._principal.name, group)
                 return {
                     "notes": [{**note, "clock": format_date_and_time(_timestamp_us(note["time"]))} for note in notes]
                 }
@@ -276,7 +278,10 @@ class WebSocketSession:
                     "text": text,
                 }
                 save_censor_note(
-                    self._chat_state.place.directory, self._principal.name, message_fields, str(fields.get("note", ""))
+                    self._chat_state.location.directory,
+                    self._principal.name,
+                    message_fields,
+                    str(fields.get("note", "")),
                 )
         return {}
 

@@ -71,10 +71,10 @@ def _combine_latencies(statuses: Iterable[Mapping[str, Any] | None]) -> Counter[
 class ClusterStatus(NamedTuple):
     """The status of the cluster's processes.
 
-    `answers` holds their responses (see `ops.cluster.status_polling`). `seen_us` maps each process label to the time of
-    its last response. `latencies_us` counts the recent requests of faculties and web interfaces by latency.
+    `responses` holds their responses (see `ops.cluster.status_polling`). `last_response_us` maps each process label to
+    the time of its last response. `latencies_us` counts the recent requests of faculties and web interfaces by latency.
     """
 
-    answers: Mapping[str, Any]
-    seen_us: Mapping[str, int]
+    responses: Mapping[str, Any]
+    last_response_us: Mapping[str, int]
     latencies_us: Mapping[int, int]

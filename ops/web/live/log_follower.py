@@ -55,18 +55,18 @@ class FollowerStatus(NamedTuple):
     """How up to date the read model is.
 
     - `is_live`: whether a log was read to its end within the last FRESH_S
-    - `since_us`: when that last happened (wall clock, µs), or None if it never has
+    - `last_live_us`: when that last happened (wall clock, µs), or None if it never has
     - `seq`, `end_seq`: the last event applied, and the last event in any log
-    - `differ_at_seq`: the first event at which the logs of two servers diverge, if any
-    - `troubles`: error messages by server name
+    - `divergence_seq`: the first event at which the logs of two servers diverge, if any
+    - `errors_by_server`: error messages by server name
     """
 
     is_live: bool
-    since_us: int | None
+    last_live_us: int | None
     seq: int
     end_seq: int
-    differ_at_seq: int | None
-    troubles: Mapping[str, str]
+    divergence_seq: int | None
+    errors_by_server: Mapping[str, str]
 
 
 class HistoryUpdate(NamedTuple):
@@ -109,7 +109,7 @@ class LogFollower:
         self.history.zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
         config.set_logged_settings(logged_settings_from_history(self.history))
         self._initial_head = self.history.head
-        self.campus = RoomStatusQuery(self.history)
+        self.room_status = RoomStatusQuery(self.history)
         self.requests = RequestQuery(self.history)
         self.log = EventLogReader(self.history)
         self._on_change: Callable[[HistoryUpdate], None]
@@ -213,11 +213,11 @@ class LogFollower:
         """Return how up to date the read model is."""
         return FollowerStatus(
             is_live=time.monotonic() - self._last_live_monotonic_s < FRESH_S,
-            since_us=self._last_live_wall_us,
+            last_live_us=self._last_live_wall_us,
             seq=self.history.seq,
             end_seq=max(self.history.seq, *self._end_seq_by_server.values(), 0),
-            differ_at_seq=min(self._diverged_seq_by_server.values(), default=None),
-            troubles=dict(self._errors_by_server),
+            divergence_seq=min(self._diverged_seq_by_server.values(), default=None),
+            errors_by_server=dict(self._errors_by_server),
         )
 
     # -- Methods that run in a log's thread
@@ -243,7 +243,7 @@ class LogFollower:
                     ).result()
                     # Reading the whole log at full speed would slow down the server's requests. Later bursts are
                     # not throttled, or pages would fall further behind for as long as the load lasts.
-                    if not update.is_all and self._last_live_wall_us is None:
+                    if not update.reaches_end and self._last_live_wall_us is None:
                         self._is_stopping.wait(throttle_delay_s(work_s, server.data / DATA_FILE))
             except (SubprocessKilled, EsError, OSError, CommandExit) as error:
                 return str(error)
@@ -271,13 +271,13 @@ class LogFollower:
                 self._unknown_event_error = f"this version cannot read the log after event {known_seq}: {error}"
         self.primary.try_to_connect()
         self._end_seq_by_server[name] = update.end_seq
-        error_text = self._unknown_event_error or update.trouble
+        error_text = self._unknown_event_error or update.error
         if error_text is None:
             self._errors_by_server.pop(name, None)
         else:
             self._errors_by_server[name] = error_text
         self.has_caught_up()  # under steady writes, a later caller might never find all logs level
-        if update.is_all and update.end_seq >= self.history.seq and self._unknown_event_error is None:
+        if update.reaches_end and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:
             self._config.set_logged_settings(logged_settings_from_history(self.history))

@@ -104,10 +104,12 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             NavigationEntry("/aulas", "layout.calendar"),
             NavigationEntry("/solicitudes", "request.title", other_paths=(MEETING_PATH,)),
             NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, "/importaciones")),
-            NavigationEntry(access.PATH, "access.title", is_for=lambda person: person.operator is not None),
+            NavigationEntry(access.PATH, "access.title", is_visible_to=lambda person: person.operator is not None),
             NavigationEntry("/registro", "log.title"),
-            NavigationEntry("/sistema", "system.title", is_for=is_operator_or_auditor),
-            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH, is_for=may_request_rooms, is_button=True),
+            NavigationEntry("/sistema", "system.title", is_visible_to=is_operator_or_auditor),
+            NavigationEntry(
+                "/pedir", "layout.book", link=BOOKING_PATH, is_visible_to=may_request_rooms, is_button=True
+            ),
         ],
         requester_routes=[
             *requester_schedule.build_routes(config, follower.history, map_builder),
@@ -119,21 +121,21 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             NavigationEntry(BOOKING_PATH, "my_requests.ask"),
             NavigationEntry("/solicitudes", "my_requests.title"),
         ],
-        running=lifespan,
+        lifespan=lifespan,
         freshness=lambda: _follower_freshness(follower),
         read_seq=lambda: follower.history.seq,
-        search=SEARCH_PATH,
-        own_people=FEED_PATH,
-        public=public_timetable.PATH if config.web.public_timetable else None,
+        search_path=SEARCH_PATH,
+        own_authentication_path=FEED_PATH,
+        public_path=public_timetable.PATH if config.web.public_timetable else None,
     )
 
 
 def _follower_freshness(follower: LogFollower) -> live_updates.Freshness:
     """Convert the log follower's status to the staleness indicator that all pages show."""
     status = follower.freshness()
-    warnings = () if status.differ_at_seq is None else ("follower.differ",)
+    warnings = () if status.divergence_seq is None else ("follower.differ",)
     if status.is_live:
         return live_updates.Freshness("live", warnings=warnings)
-    if status.since_us is None:
-        return live_updates.Freshness("reading", read=status.seq / max(status.end_seq, 1), warnings=warnings)
-    return live_updates.Freshness("silent", status.since_us, warnings=warnings)
+    if status.last_live_us is None:
+        return live_updates.Freshness("reading", read_progress=status.seq / max(status.end_seq, 1), warnings=warnings)
+    return live_updates.Freshness("silent", status.last_live_us, warnings=warnings)

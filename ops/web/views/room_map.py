@@ -277,7 +277,9 @@ class RoomMapBuilder:
     ) -> Sequence[RoomState]:
         """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
         closed_seq = self._follower.history.terms[term].closed_seq
-        rooms = self._follower.campus.rooms(term, closed_seq - 1 if seq is None and closed_seq else seq, hours, today)
+        rooms = self._follower.room_status.rooms(
+            term, closed_seq - 1 if seq is None and closed_seq else seq, hours, today
+        )
         return [room._replace(state=SHARED) if self._is_shared(room) else room for room in rooms] if hours else rooms
 
     def _is_shared(self, room: RoomState) -> bool:
@@ -302,14 +304,14 @@ class RoomMapBuilder:
 class LabeledRoom(NamedTuple):
     """A room ready for rendering.
 
-    `title` is its translated tooltip, such as `B01-C01, aula, ocupada, Física, Ciencias, 40 puestos, proyector`. `has`
-    repeats the part about capacity and features.
+    `title` is its translated tooltip, such as `B01-C01, aula, ocupada, Física, Ciencias, 40 puestos, proyector`.
+    `features_text` repeats the part about capacity and features.
     """
 
     cell: RoomCell
     title: str
-    is_found: bool
-    has: str
+    is_match: bool
+    features_text: str
 
 
 class RoomFilter(NamedTuple):
@@ -337,16 +339,16 @@ EVERY_ROOM: Final = RoomFilter()
 
 
 class MapBuilding(NamedTuple):
-    """A building on the map. `fitting` lists the rooms that match the search's text and capacity."""
+    """A building on the map. `matching_cells` lists the rooms that match the search's text and capacity."""
 
     name: str
     rooms: Sequence[LabeledRoom]
-    fitting: Sequence[RoomCell]
+    matching_cells: Sequence[RoomCell]
 
     @property
     def free_room_count(self) -> int:
         """The number of free rooms that match the search."""
-        return sum(cell.state == FREE for cell in self.fitting)
+        return sum(cell.state == FREE for cell in self.matching_cells)
 
 
 def group_rooms_by_building(

@@ -17,7 +17,9 @@ FOUR_TUESDAYS = "10-15 18:00-20:00, 10-22 18:00-20:00, 10-29 18:00-20:00, 11-05 
 
 def hours_or_errors(imported):
     rows = [(request.line, format_hours_compactly(request.fit.hours)) for request in imported.requests]
-    return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in imported.left_out])]
+    return [
+        result for _, result in sorted(rows + [(row.row.line, row.reasons[0].code) for row in imported.skipped_rows])
+    ]
 
 
 @pytest.mark.parametrize(
@@ -151,7 +153,7 @@ def test_text_that_is_no_time_makes_its_row_unclear(titles, rows):
 )
 def test_row_that_says_it_has_no_time_is_skipped(cell):
     imported = read("Hours", "Mo 8-10", cell)
-    assert (imported.left_out, [note.code for note in imported.notes]) == ([], ["no_hours"])
+    assert (imported.skipped_rows, [note.code for note in imported.notes]) == ([], ["no_hours"])
 
 
 def test_unreadable_time_does_not_hide_a_missing_column():

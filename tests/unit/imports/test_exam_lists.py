@@ -37,11 +37,13 @@ def meetings_of(requirements):
 def results(imported):
     """Return each row's meetings or the code of its error, in file order."""
     rows = [(request.line, meetings_of(request.fit)) for request in imported.requests]
-    return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in imported.left_out])]
+    return [
+        result for _, result in sorted(rows + [(row.row.line, row.reasons[0].code) for row in imported.skipped_rows])
+    ]
 
 
 def warnings(imported):
-    return [(note.code, *note.about, *note.lines) for note in imported.notes if note.code in WARNINGS]
+    return [(note.code, *note.values, *note.lines) for note in imported.notes if note.code in WARNINGS]
 
 
 EXAM_FORMS = [

@@ -26,7 +26,7 @@ def details(imported):
 
 
 def notes(imported):
-    return [(note.code, *note.about, *note.lines) for note in imported.notes]
+    return [(note.code, *note.values, *note.lines) for note in imported.notes]
 
 
 def ids(imported):
@@ -101,7 +101,7 @@ def test_empty_enrollment_is_not_stated_but_other_empty_cells_are():
 
 def test_skipped_row_has_its_faculty_if_that_is_known():
     imported = read("Faculty,Course,Hours", "Arts,Art,Mo 10-8", "Law,Law,Mo 8-10", faculty_id=None)
-    assert [row.faculty_id for row in imported.left_out] == [2, None]
+    assert [row.faculty_id for row in imported.skipped_rows] == [2, None]
 
 
 @pytest.mark.parametrize(
@@ -149,7 +149,7 @@ def test_combined_class_seats_all_enrolled_students_although_its_room_is_smaller
         "Art,30,{},Mo 8-10,NORTH,101,A",
     )
     for enrolled, seats in ((15, 40), (22, 44)):
-        [(_, request)] = read(*(line.format(enrolled) for line in lines)).combinable
+        [(_, request)] = read(*(line.format(enrolled) for line in lines)).combinable_listings
         assert (request.program, request.fit.seats, request.fit.title) == ("Art", seats, "A")
 
 
@@ -167,11 +167,11 @@ def test_combined_class_seats_all_enrolled_students_although_its_room_is_smaller
 )
 def test_sections_are_cross_listed_only_by_a_common_room(titles, first, second, is_combined):
     imported = read(f"Course,Hours,{titles}", f"Art,Mo 8-10,{first}", f"Law,Mo 8-10,{second}")
-    assert bool(imported.combinable) == is_combined
+    assert bool(imported.combinable_listings) == is_combined
 
 
 def test_sections_that_already_share_a_request_stay_combined_by_a_place_that_the_term_lacks():
-    term = TermDetails(cross_listed=frozenset(("Art", "Law")))
+    term = TermDetails(cross_listed_sections=frozenset(("Art", "Law")))
     imported = read("Course,Hours,Venue", "Art,Mo 8-10,Great Hall", "Law,Mo 8-10,Great Hall", details=term)
     assert [request.fit.also for request in imported.requests] == [("Law",)]
 
@@ -213,15 +213,15 @@ def test_named_rooms_are_preferred_on_request(rooms, titles, cells, expected):
 def test_sections_clash_if_only_a_room_that_is_too_small_links_them(art, law, is_clash):
     header = "Course,Hours,Bldg,Room,Enrolled,Instructor,XListings"
     imported = read(header, f"Art,Mo 8-10,NORTH,{art}", f"Law,Mo 8-10,NORTH,{law}")
-    assert len(imported.combinable) == 1
-    assert imported.combinable_groups(clashing=is_clash) == imported.combinable
+    assert len(imported.combinable_listings) == 1
+    assert imported.combinable_groups(clashing=is_clash) == imported.combinable_listings
 
 
 def test_named_rooms_are_kept_whether_sections_are_combined_before_or_after():
     imported = read("Course,Hours,Bldg,Room", "Art,Mo 8-10,NORTH,102", "Law,Mo 8-10,NORTH,102")
-    before = imported.with_combined_sections(imported.combinable).with_named_rooms()
+    before = imported.with_combined_sections(imported.combinable_listings).with_named_rooms()
     after = imported.with_named_rooms()
-    assert before.requests == after.with_combined_sections(after.combinable).requests
+    assert before.requests == after.with_combined_sections(after.combinable_listings).requests
     assert (imported.named_room_count, before.named_room_count, before.requests[0].fit.wishes) == (2, 1, ("NORTH 102",))
 
 
@@ -234,9 +234,9 @@ def test_section_that_meets_in_two_rooms_is_split_only_to_keep_them():
         "Law,A,Tu 8-10,NORTH 102",
         "Bio,A,Tu 8-10,NORTH 102",
     )
-    imported = imported.with_combined_sections(imported.combinable)
+    imported = imported.with_combined_sections(imported.combinable_listings)
     kept = imported.with_named_rooms()
-    assert [(row.program, kept.typed[row.transaction_id], *row.fit.wishes) for row in kept.requests] == [
+    assert [(row.program, kept.times_texts[row.transaction_id], *row.fit.wishes) for row in kept.requests] == [
         ("Art", "Mo 8-10; We 8-10", "NORTH 101"),
         ("Art", "Fr 8-10", "SOUTH 101"),
         ("Bio", "Tu 8-10", "NORTH 102"),

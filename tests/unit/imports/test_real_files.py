@@ -64,7 +64,7 @@ def test_unusable_real_file_is_rejected_with_the_expected_code(name: str, code: 
 def test_contradictory_rooms_are_reported_with_their_line_numbers() -> None:
     [path] = FOLDER.glob("lists/01-*.csv")
     problems = read_rooms(path.read_bytes(), columns="room,type,seats,accesible").problems
-    assert [(problem.about, problem.lines) for problem in problems] == [
+    assert [(problem.values, problem.lines) for problem in problems] == [
         (("'01402'",), (1, 7, 8)),
         (("'18600'",), (14, 15)),
     ]

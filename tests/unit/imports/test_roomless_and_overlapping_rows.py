@@ -49,7 +49,7 @@ def notes(imported):
 )
 def test_row_that_needs_no_room_is_skipped_with_a_note(titles, cells, code):
     imported = read(f"Course,Hours,{titles}\nArt,Mo 8-10,,\nLaw,Tu 8-10,{cells}\n")
-    assert (hours(imported), notes(imported), imported.left_out) == (["MO 08:00-10:00"], [(code, 3)], [])
+    assert (hours(imported), notes(imported), imported.skipped_rows) == (["MO 08:00-10:00"], [(code, 3)], [])
 
 
 @pytest.mark.parametrize(

@@ -215,7 +215,7 @@ def test_time_or_uncalculated_formula_as_a_room_name_is_an_error() -> None:
     ]
     assert [room.id for room in result.rooms] == ["A2"]
     [problem] = read_rooms(open_document(["Salón", "Cupo"], ["1", "40"], ["2", "="])).problems
-    assert (problem.code, problem.about[0], problem.lines) == ("formula", "seats", (3,))
+    assert (problem.code, problem.values[0], problem.lines) == ("formula", "seats", (3,))
 
 
 @pytest.mark.parametrize("name", ["01-feb", "2-Jan", "3. Mrz", "10/fev", "5-sept.", "2026-03-10", "10/3/2026"])
@@ -363,7 +363,7 @@ def test_labels_may_be_separated_by_line_breaks() -> None:
 def test_excess_or_overlong_labels_are_dropped_with_a_note() -> None:
     result = read(f"aula,tipo,equipo\nA,Teatro,{';'.join(map(str, range(17)))}\nB,Teatro,{'x' * 201};TV\n")
     assert [room.labels for room in result.rooms] == [("Teatro", *map(str, range(15))), ("Teatro", "TV")]
-    assert [(note.about[2], note.lines) for note in result.notes if note.code == "labels"] == [
+    assert [(note.values[2], note.lines) for note in result.notes if note.code == "labels"] == [
         ("15, 16", (2,)),
         (f"{'x' * 79}…", (3,)),
     ]
@@ -444,7 +444,7 @@ def test_room_with_one_row_per_faculty_is_reserved_for_all_of_them() -> None:
 def test_duplicate_rows_count_once_and_conflicting_rows_are_an_error() -> None:
     result = read("aula,cupo\nA,40\nB,40\nA,40\nB,30\n")
     assert [note.lines for note in result.notes if note.code == "equal"] == [(4,)]
-    assert [(problem.about, problem.lines) for problem in result.problems] == [(("'B'",), (3, 5))]
+    assert [(problem.values, problem.lines) for problem in result.problems] == [(("'B'",), (3, 5))]
 
 
 NAMES = (

@@ -23,7 +23,9 @@ def read(titles, *rows, **options):
 def results(imported):
     """Return each row's meeting times or the code of its error, in file order."""
     rows = [(request.line, format_hours_compactly(request.fit.hours)) for request in imported.requests]
-    return [result for _, result in sorted(rows + [(row.row.line, row.why[0].code) for row in imported.left_out])]
+    return [
+        result for _, result in sorted(rows + [(row.row.line, row.reasons[0].code) for row in imported.skipped_rows])
+    ]
 
 
 def days(*cells, titles="Day;Time"):
@@ -111,7 +113,7 @@ def test_header_language_resolves_ambiguous_weekday_abbreviations():
 def test_one_tba_cell_does_not_invalidate_a_column_of_weekday_letters():
     imported = read("Days;Time", *(f"MWF;{hour}:00-{hour}:50" for hour in range(8, 18)), "TBA;8:00-9:00")
     assert len(imported.requests) == 10
-    assert [str(row.why[0]) for row in imported.left_out] == ["line 12: tba is not a day of the week"]
+    assert [str(row.reasons[0]) for row in imported.skipped_rows] == ["line 12: tba is not a day of the week"]
 
 
 def test_ambiguous_weekday_code_is_parsed_in_the_language_of_its_column():
@@ -151,7 +153,7 @@ def test_week_lists_without_ranges_are_parsed(cells, expected):
 def test_a_column_of_week_counts_is_ignored_with_a_note():
     imported = read("Time;Weeks", "Mo 14-17;15", "Mo 14-17;7,5")
     assert weeks(imported) == ["", ""]
-    assert [(note.code, note.about) for note in imported.notes] == [("week_counts", ("Weeks",))]
+    assert [(note.code, note.values) for note in imported.notes] == [("week_counts", ("Weeks",))]
 
 
 @pytest.mark.parametrize(("first_day", "expected"), [(30, ["1", "1", "1", "2"]), (29, ["1", "2", "2", "2"])])
@@ -241,7 +243,7 @@ def test_missing_accents_do_not_make_spanish_days_ambiguous():
 
 def test_error_for_letter_codes_names_the_word_that_is_not_a_code():
     imported = read("Day;Time", "M;8-10", "W;8-10", "F;8-10", "H;8-10")
-    assert imported.left_out[0].why[0].about == ("m", "h")
+    assert imported.skipped_rows[0].reasons[0].values == ("m", "h")
 
 
 def test_section_name_that_a_spreadsheet_converted_to_a_date_is_reported():

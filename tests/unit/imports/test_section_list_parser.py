@@ -64,13 +64,19 @@ def test_details_over_a_limit_are_made_to_fit_with_a_note(details, note):
 )
 def test_invalid_dates_cost_only_their_section(fields, reason):
     parsed = parse(ROW | fields, ROW | {"hours": "We 8-10"}, ROW | {"program": "Law"})
-    assert ([request.program for request in parsed.parsed_file.requests], parsed.request_of) == (["Law"], {2: 0})
-    assert [row.why[0].code for row in parsed.parsed_file.left_out] == ["invalid_field", "unclear_group"]
-    assert str(parsed.parsed_file.left_out[0].why[0]).startswith(reason)
-    assert str(parse(ROW | fields).parsed_file.left_out[0].why[0]).startswith(reason)
+    assert ([request.program for request in parsed.parsed_file.requests], parsed.request_index_by_row) == (
+        ["Law"],
+        {2: 0},
+    )
+    assert [row.reasons[0].code for row in parsed.parsed_file.skipped_rows] == ["invalid_field", "unclear_group"]
+    assert str(parsed.parsed_file.skipped_rows[0].reasons[0]).startswith(reason)
+    assert str(parse(ROW | fields).parsed_file.skipped_rows[0].reasons[0]).startswith(reason)
 
 
 def test_later_date_outside_the_term_costs_only_its_row():
     dates = ["2030-10-07 09:00-11:00", "2031-10-07 09:00-11:00"]
     parsed = parse(ROW | {"hours": None, "dates": dates}, ROW | {"program": "Law"})
-    assert (parsed.request_of, parsed.parsed_file.left_out[0].why[0].code) == ({1: 0}, "invalid_field")
+    assert (parsed.request_index_by_row, parsed.parsed_file.skipped_rows[0].reasons[0].code) == (
+        {1: 0},
+        "invalid_field",
+    )

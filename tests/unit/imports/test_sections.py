@@ -68,7 +68,7 @@ def test_rows_of_one_section_become_one_request() -> None:
     result = read(text + "Física;01;40;Mi 8-10\n")
     assert sections(result) == [("Física", "01", "MO 08:00-10:00, WE 08:00-10:00"), ("Física", "02", "MO 08:00-10:00")]
     assert [str(note) for note in result.notes] == ["line 5: duplicate of an earlier row: counted once"]
-    assert list(result.typed.values()) == ["Mi 8-10; Lu 8-10", "Lu 8-10"]
+    assert list(result.times_texts.values()) == ["Mi 8-10; Lu 8-10", "Lu 8-10"]
     assert len(read(text, apart=True).requests) == 3
     without_sections = read("Programa;Cupo;Horario\nFísica;40;Lu 8-10\nFísica;40;Lu 8-10\n", apart=True)
     assert len({request.transaction_id for request in without_sections.requests}) == 2
@@ -79,7 +79,7 @@ def test_invalid_row_is_left_out_with_the_rest_of_its_section() -> None:
     text = f"Programa;Grupo;Cupo;Horario\n{rows}"
     result = read(text)
     assert sections(result) == [("Física", "02", "MO 08:00-10:00")]
-    assert [(row.row.line, row.typed, [remark.code for remark in row.why]) for row in result.left_out] == [
+    assert [(row.row.line, row.times_text, [remark.code for remark in row.reasons]) for row in result.skipped_rows] == [
         (2, "Lu 8-10", ["unclear_group"]),
         (4, "Ma 1-3", ["at_night"]),
         (5, "Lu 8-10", ["bad_number"]),
@@ -134,7 +134,7 @@ def test_meeting_time_that_a_spreadsheet_converted_to_a_date_is_reported() -> No
 
     file = workbook([header, ["Física", "01", "", ""], ["Arte", "01", "", "8:00-10:00"]], change=change)
     result = read_requests(file, "2026-2", {1: "Ingeniería"}, faculty_id=1)
-    assert [str(remark) for row in result.left_out for remark in row.why] == [
+    assert [str(remark) for row in result.skipped_rows for remark in row.reasons] == [
         "line 2: Lunes is a date, 2026-10-08: format the column as text, and type it again"
     ]
 
@@ -157,7 +157,7 @@ def test_weeks_column_limits_the_request_to_those_weeks() -> None:
     assert hours_and_weeks(number_of_weeks) == [("MO 08:00-10:00", "")]
     invalid_weeks = read("Programa;Grupo;Horario;Semanas\nFísica;01;Lu 8-10;1-7\nArte;01;Lu 8-10;impares\n")
     assert (
-        str(invalid_weeks.left_out[0].why[0])
+        str(invalid_weeks.skipped_rows[0].reasons[0])
         == "line 3: invalid term weeks impares: expected a form such as 1-7 or 1,3,5"
     )
 
@@ -206,7 +206,7 @@ def test_section_stays_one_request_if_its_weekdays_have_different_holidays() -> 
 )
 def test_row_with_an_ambiguous_or_invalid_date_is_left_out(cell: str, reason: str) -> None:
     result = read(DATED_HEADER + dated_rows("01", "Seg", cell), first_day=date(2022, 9, 5))
-    assert [str(row.why[0]) for row in result.left_out] == [f"line 2: {reason}"]
+    assert [str(row.reasons[0]) for row in result.skipped_rows] == [f"line 2: {reason}"]
 
 
 def test_start_and_end_dates_determine_the_weeks() -> None:

@@ -89,7 +89,7 @@ def test_spreadsheet_error_cell_is_reported_in_any_imported_column():
     rows = [["Course", "Students", "Hours", "Needs", "Teacher"], *([name, 30, "Mo 8-10"] for name in "ABCD")]
     result = read_file(workbook(rows, change=change))
     assert [request.program for request in result.requests] == ["D"]
-    assert [row.why[0].about for row in result.left_out] == [
+    assert [row.reasons[0].values for row in result.skipped_rows] == [
         ("seats", "#N/A", "B2"),
         ("hours", "#REF!", "C3"),
         ("needs", "#VALUE!", "D4"),
@@ -116,7 +116,7 @@ def test_ods_number_formats_error_cells_and_hidden_rows_are_read():
     result = read_rooms(data)
     assert [room.id for room in result.rooms] == ["1.10"]
     assert notes(result, "hidden_rooms") == [(2,)]
-    assert [problem.about for problem in result.problems] == [("seats", "#N/A", "B3")]
+    assert [problem.values for problem in result.problems] == [("seats", "#N/A", "B3")]
 
 
 def test_missing_enrollments_get_one_note():

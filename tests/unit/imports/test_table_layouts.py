@@ -44,7 +44,7 @@ def test_rows_are_grouped_into_sections_by_course_registration_number():
 def test_merging_rows_that_differ_in_an_unknown_column_is_reported(hours):
     text = "No,Subject,{},Sec,Hours\n1,Biology,1400,A,Mo 8-9\n2,Biology,2300,A," + hours
     [warning] = [note for note in read(text.format("Kennung")).notes if note.code == "merged_courses"]
-    assert (warning.about, warning.lines) == (("Kennung",), (2, 3))
+    assert (warning.values, warning.lines) == (("Kennung",), (2, 3))
     assert notes(read(text.format("Room")), "merged_courses") == []
 
 
@@ -59,7 +59,7 @@ def test_faculty_column_that_contains_teacher_names_is_ignored():
     result = read("Course,Faculty,Sec,Hours\nArt,ABC,1,Mo 8-9\nArt,XYZ,1,Tu 8-9\n")
     assert (len(result.requests), notes(result, "teachers")) == (1, [()])
     misspelled = read("Course,Faculty,Hours\nArt,Ingeniería,Mo 8-9\nLaw,Ingeneria,Tu 8-9\n")
-    assert [row.why[0].code for row in misspelled.left_out] == ["bad_faculty"]
+    assert [row.reasons[0].code for row in misspelled.skipped_rows] == ["bad_faculty"]
 
 
 @pytest.mark.parametrize(
@@ -170,7 +170,7 @@ def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together(
         ("N1", "classroom", "North", 30),
         ("N2", "classroom", "North", 30),
     ]
-    assert [note.about for note in result.notes if "sheets" in note.code] == [("South, North", "Timetable")]
+    assert [note.values for note in result.notes if "sheets" in note.code] == [("South, North", "Timetable")]
     assert not read_rooms(data, sheets=["North"]).similar_sheets
 
 

@@ -24,7 +24,7 @@ def hours(imported):
 
 
 def warnings(imported):
-    return [(note.code, *note.about, *note.lines) for note in imported.notes if note.code in WARNINGS]
+    return [(note.code, *note.values, *note.lines) for note in imported.notes if note.code in WARNINGS]
 
 
 def refusal(text, **options):

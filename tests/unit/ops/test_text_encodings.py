@@ -60,7 +60,7 @@ def test_byte_order_mark_selects_the_encoding(tmp_path: Path, name: str, encodin
 def test_concatenated_result_files_with_byte_order_marks_are_read(tmp_path: Path) -> None:
     path = tmp_path / "results.jsonl"
     path.write_bytes((BOM_UTF8 + RESULT.encode()) * 3)
-    assert read_saved_results(path).passed_over == 3
+    assert read_saved_results(path).unchecked_count == 3
 
 
 @pytest.mark.parametrize(

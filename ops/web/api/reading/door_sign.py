@@ -83,7 +83,7 @@ class _DayCache:
         return sign.day
 
     def _is_outdated(self, sign: _CachedDay) -> bool:
-        changes = self._api.follower.campus.changes
+        changes = self._api.follower.room_status.changes
         return any(changes.changed_since(sign.seq, term, rooms) != set() for term, rooms in sign.rooms_by_term.items())
 
     async def _compute_day(self, query: DayQuery, now: dt.datetime) -> tuple[Day, Mapping[str, Sequence[str]]]:

@@ -41,16 +41,16 @@ class LogUnreadable(Exception):
 
 
 class _Window:
-    """The encoded events after `start` and up to `end`, which is the end of a batch."""
+    """The encoded events after `start` and up to `end_seq`, which is the end of a batch."""
 
     def __init__(self) -> None:
         self.exporter = EventExporter()
         self.events: list[bytes] = []
-        self.end = 0
+        self.end_seq = 0
 
     @property
     def start(self) -> int:
-        return self.end - len(self.events)
+        return self.end_seq - len(self.events)
 
     def append_batch(self, batch: Batch) -> None:
         self.extend(map(msgspec.json.encode, self.exporter.export_batch(batch)), batch.last_seq)
@@ -58,7 +58,7 @@ class _Window:
     def extend(self, events: Iterable[bytes], end: int) -> None:
         self.events += events
         del self.events[:-WINDOW_EVENTS]
-        self.end = end
+        self.end_seq = end
 
 
 class EventFeed:
@@ -83,13 +83,13 @@ class EventFeed:
                 (
                     cached_window
                     for cached_window in self._cached_windows
-                    if cached_window.start <= after_seq < cached_window.end
+                    if cached_window.start <= after_seq < cached_window.end_seq
                 ),
                 None,
             ):
                 self._mark_recently_used(window)
                 events += window.events[after_seq - window.start : last - window.start]
-                after_seq = min(last, window.end)
+                after_seq = min(last, window.end_seq)
             else:
                 await self._advance_window_to(after_seq)
         return events
@@ -116,12 +116,12 @@ class EventFeed:
 
     async def _advance_window_to(self, position: int) -> None:
         """Make progress toward a window that has the event after `position`."""
-        earlier_windows = (cached_window for cached_window in self._cached_windows if cached_window.end <= position)
-        window = max(earlier_windows, key=lambda cached_window: cached_window.end, default=None) or _Window()
-        if window.end + 1 in self._recent_batches_by_seq:
+        earlier_windows = (cached_window for cached_window in self._cached_windows if cached_window.end_seq <= position)
+        window = max(earlier_windows, key=lambda cached_window: cached_window.end_seq, default=None) or _Window()
+        if window.end_seq + 1 in self._recent_batches_by_seq:
             self._mark_recently_used(window)
-            goal = window.end + _STEP_EVENTS
-            while window.end < goal and (data := self._recent_batches_by_seq.get(window.end + 1)):
+            goal = window.end_seq + _STEP_EVENTS
+            while window.end_seq < goal and (data := self._recent_batches_by_seq.get(window.end_seq + 1)):
                 window.append_batch(decode_batch(data))
             await asyncio.sleep(0)
             return
@@ -136,15 +136,15 @@ class EventFeed:
         expected_hash = self._history.hash_of(end_seq)
         for data_dir in [path for path in self._data_dirs if has_log(path)]:
             read = partial(
-                _read_window, data_dir, base.exporter, base.end, end_seq - LOAD_EVENTS, end_seq, expected_hash
+                _read_window, data_dir, base.exporter, base.end_seq, end_seq - LOAD_EVENTS, end_seq, expected_hash
             )
             with suppress(EsError, OSError, SubprocessKilled, TimeoutError):
                 with closing(SubprocessIterator(data_dir, read, afresh=True)) as child:
                     loaded = await asyncio.wait_for(asyncio.to_thread(next, child, None), LOAD_WITHIN_S)
                 if loaded is not None:
-                    if loaded.start == base.end:
+                    if loaded.start == base.end_seq:
                         base.exporter = loaded.exporter
-                        base.extend(loaded.events, loaded.end)
+                        base.extend(loaded.events, loaded.end_seq)
                         loaded = base
                     self._mark_recently_used(loaded)
                     self._data_dirs = list(dict.fromkeys([data_dir, *self._data_dirs]))  # try it first next time

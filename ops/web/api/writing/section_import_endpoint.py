@@ -63,7 +63,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         term,
         body.sections,
         faculty_ids,
-        keeps=parameters.keep,
+        keeps_existing=parameters.keep,
         is_preview=parameters.plan,
         whole_term=parameters.whole_term,
         releases_missing=parameters.release_missing,

@@ -38,7 +38,7 @@ class SectionImport(NamedTuple):
     term: str
     rows: Sequence[Section]
     faculty_ids: Collection[int]
-    keeps: bool
+    keeps_existing: bool
     is_preview: bool
     whole_term: bool = False
     releases_missing: bool = False
@@ -51,7 +51,7 @@ class SectionImport(NamedTuple):
         parsed_list = await run_in_threadpool(parse_section_list, self.rows, self.term, faculties, details)
         options = ImportOptions(
             again=True,
-            replaces=not self.keeps,
+            replaces=not self.keeps_existing,
             by_faculty=operator_principal(person) is None,
             list_name=self.list_name,
             releases_missing=self.releases_missing,
@@ -79,7 +79,7 @@ class SectionImport(NamedTuple):
 
     async def _plan_import(self, job: ImportJob) -> ListPreview:
         await job.refresh_preview(self.call.api.config, self.call.api.history)
-        if job.preview is None or job.planning is not None:
+        if job.preview is None or job.planning_progress is not None:
             raise unavailable_error("the web server could not plan the list")
         self._require_permission(job.preview)
         return job.preview

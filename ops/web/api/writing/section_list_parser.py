@@ -83,14 +83,14 @@ class SectionList(Input):
 
 
 class ParsedList(NamedTuple):
-    """The requests of a section list. Each row without one is in `parsed_file.left_out`, with its index as line - 1.
+    """The requests of a section list. Each row without one is in `parsed_file.skipped_rows`, at line index + 1.
 
-    - `request_of`: by row index, the index of its request in `parsed_file.requests`
+    - `request_index_by_row`: by row index, the index of its request in `parsed_file.requests`
     - `notes`: by row index, warnings about it
     """
 
     parsed_file: RequestImport
-    request_of: Mapping[int, int]
+    request_index_by_row: Mapping[int, int]
     notes: Mapping[int, Sequence[str]]
 
 
@@ -121,7 +121,7 @@ def parse_section_list(
         code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
         problems = {index: [Diagnostic(code if _has_times(row) else "no_hours")] for index, row in enumerate(rows)}
         parsed_file = RequestImport((), (), (), ())
-    problems |= {skipped_row.row.line - 1: skipped_row.why for skipped_row in parsed_file.left_out}
+    problems |= {skipped_row.row.line - 1: skipped_row.reasons for skipped_row in parsed_file.skipped_rows}
     notes = defaultdict[int, list[str]](list)
     for note in parsed_file.notes:
         for line in note.lines:
@@ -162,7 +162,7 @@ def parse_section_list(
         for index, row in enumerate(rows)
         if index not in request_of
     ]
-    return ParsedList(replace(parsed_file, requests=requests, left_out=left_out), request_of, notes)
+    return ParsedList(replace(parsed_file, requests=requests, skipped_rows=left_out), request_of, notes)
 
 
 def _fields_used_in_list(rows: Sequence[Section]) -> Iterator[str]:
@@ -265,7 +265,7 @@ def _parse_rows_as_table(
         table.append(Row(index + 1, [*cells, *days] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])
     parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
-    return parsed_file.with_combined_sections(parsed_file.combinable)
+    return parsed_file.with_combined_sections(parsed_file.combinable_listings)
 
 
 def _keep_first_date_only(row: Section) -> Section:

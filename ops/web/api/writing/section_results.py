@@ -92,11 +92,11 @@ def build_import_result(
     warning: str | None = None,
 ) -> ImportResult:
     """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
-    unclear = {result.line - 1: result for result in report.unclear}
+    unclear = {result.line - 1: result for result in report.unreadable_rows}
     describe = cache(_dates_in_words)
     entries = []
     for index, row in enumerate(rows):
-        request = parsed_list.request_of.get(index)
+        request = parsed_list.request_index_by_row.get(index)
         result = unclear[index] if request is None else report.rows[request]
         receipt = result.result.receipt if isinstance(result.result, Res) else None
         receipt = receipt or receipts.get(result.transaction_id or "")
@@ -119,7 +119,7 @@ def build_import_result(
         )
     missing = [
         _build_missing_section(booking, is_imported=True, is_released=result.status == CANCELED)
-        for booking, result in zip(preview.missing, report.missing, strict=True)
+        for booking, result in zip(preview.missing, report.missing_bookings, strict=True)
         if not booking.is_denied
     ]
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)

@@ -34,14 +34,14 @@ class DecisionRow(NamedTuple):
 class DecisionGroup(NamedTuple):
     """The decisions of one kind. `size` counts sections or rooms, and `total` rows. `rows` are those shown.
 
-    `placeable` counts the sections whose own times have become free.
+    `placeable_count` counts the sections whose own times have become free.
     """
 
     kind: str
     size: int
     total: int
     rows: Sequence[DecisionRow]
-    placeable: int = 0
+    placeable_count: int = 0
 
 
 def user_faculty_ids(person: SignedInUser | None) -> set[int]:
@@ -49,7 +49,9 @@ def user_faculty_ids(person: SignedInUser | None) -> set[int]:
     if person is None or is_operator_or_auditor(person):
         return set()
     return {
-        int(identity.name.partition("/")[0]) for identity in person.speaks_as if identity.kind in ("faculty", "program")
+        int(identity.name.partition("/")[0])
+        for identity in person.identities
+        if identity.kind in ("faculty", "program")
     }
 
 

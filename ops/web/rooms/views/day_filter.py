@@ -27,12 +27,12 @@ class DayFilter(NamedTuple):
     building: str
     seats: int
     features: tuple[str, ...]
-    free: tuple[int, int] | None
+    free_interval: tuple[int, int] | None
     errors: Mapping[str, str]
 
     @property
     def is_set(self) -> bool:
-        return bool(self.text or self.building or self.seats or self.features or self.free or self.errors)
+        return bool(self.text or self.building or self.seats or self.features or self.free_interval or self.errors)
 
     def matches_room(self, room: Room) -> bool:
         """Return whether a room has the building, seats and features."""
@@ -41,7 +41,7 @@ class DayFilter(NamedTuple):
         return all(has_feature(feature, room.id, room.building, room.labels) for feature in self.features)
 
     def is_free(self, room_day: RoomDay) -> bool:
-        return self.free is None or is_free_during(room_day.busy_times(), *self.free)
+        return self.free_interval is None or is_free_during(room_day.busy_times(), *self.free_interval)
 
 
 def day_filter(params: QueryParams, translate: Translations) -> DayFilter:
@@ -54,7 +54,7 @@ def day_filter(params: QueryParams, translate: Translations) -> DayFilter:
         building=params.get("edificio", ""),
         seats=int(seats or 0),
         features=tuple(filter(None, params.getlist("necesita"))),
-        free=_parse_free_interval(params, translate, errors),
+        free_interval=_parse_free_interval(params, translate, errors),
         errors=errors,
     )
 

@@ -7,11 +7,11 @@ from typing import Any, NamedTuple
 
 
 class Page(NamedTuple):
-    """Page `number` (from 1) of `last`, in a list of `total` items."""
+    """Page `number` (from 1) of `page_count`, in a list of `total` items."""
 
     rows: Sequence[Any]
     number: int
-    last: int
+    page_count: int
     total: int
 
 

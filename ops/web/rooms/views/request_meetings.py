@@ -38,7 +38,7 @@ class RoomsInBuilding(NamedTuple):
     building: str
     rooms: str | None
     mobile: str | None
-    number: int
+    room_count: int
 
 
 class RoomRow(NamedTuple):

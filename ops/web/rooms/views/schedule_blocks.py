@@ -59,7 +59,7 @@ class Audience(NamedTuple):
     is_public: bool = False
     layout: str = "base.html"
     may_book: bool = False
-    static: str = "/static"
+    static_path: str = "/static"
     role: str = FACULTY_ROLE
     owner: str = ""
 
@@ -70,12 +70,12 @@ class Audience(NamedTuple):
 class Block(NamedTuple):
     """A range of time in a schedule, in minutes since midnight.
 
-    kind     `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free`, `wanted` or
-             `unavailable` (under the term's rules)
-    note     what a viewer must not miss: a problem, or where the meeting went
-    brief    a shorter note, for narrow blocks
-    details  further lines, as far as they fit
-    lane     the block's column among `lanes` overlapping ones
+    kind        `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free`, `wanted` or
+                `unavailable` (under the term's rules)
+    note        what a viewer must not miss: a problem, or where the meeting went
+    short_note  a shorter note, for narrow blocks
+    details     further lines, as far as they fit
+    lane        the block's column among `lanes` overlapping ones
     """
 
     kind: str
@@ -85,7 +85,7 @@ class Block(NamedTuple):
     label: str = ""
     url: str = ""
     note: str = ""
-    brief: str = ""
+    short_note: str = ""
     details: Sequence[str] = ()
     lane: int = 0
     lanes: int = 1
@@ -116,7 +116,8 @@ def position_css_classes(start: int, end: int) -> str:
 class BlockBuilder:
     """Build the blocks of one page.
 
-    `people` and `features` are passed on to the booking form. Meetings that contain the text `sought` are marked.
+    `attendee_count` and `features` are passed on to the booking form. Meetings that contain the text `search_text` are
+    marked.
     """
 
     schedule: DatedSchedule
@@ -125,9 +126,9 @@ class BlockBuilder:
     now: datetime
     is_open: bool
     limits: BookingLimits
-    people: int = 0
+    attendee_count: int = 0
     features: str = ""
-    sought: str = ""
+    search_text: str = ""
 
     def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
         return [meeting for meeting in meetings if not self._is_hidden(meeting)]
@@ -141,7 +142,7 @@ class BlockBuilder:
         texts = [meeting.name, *requirements.also, requirements.title]
         if not self.audience.is_public:
             texts += [meeting.faculty, *(text for _, text in requirements.details)]
-        return _search_key(self.sought) in " ".join(map(_search_key, texts))
+        return _search_key(self.search_text) in " ".join(map(_search_key, texts))
 
     def build_room_day_blocks(
         self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
@@ -214,9 +215,9 @@ class BlockBuilder:
             label=label,
             url=self._meeting_url(meeting),
             note=note,
-            brief=self._describe_destination(meeting),
+            short_note=self._describe_destination(meeting),
             details=[detail for detail in details if detail],
-            is_match=bool(self.sought) and self.matches_search(meeting),
+            is_match=bool(self.search_text) and self.matches_search(meeting),
         )
 
     def can_book(self, day: date) -> bool:
@@ -227,7 +228,7 @@ class BlockBuilder:
     def booking_form_url(self, room: Room, day: date, start: int, end: int) -> str:
         term = self.schedule.term
         return booking_url(
-            term=term, room=room.id, day=day, start=start, end=end, people=self.people, features=self.features
+            term=term, room=room.id, day=day, start=start, end=end, people=self.attendee_count, features=self.features
         )
 
     def _block_kind_and_note(self, meeting: ScheduledMeeting, rivals: Sequence[str]) -> tuple[str, str]:

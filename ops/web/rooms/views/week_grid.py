@@ -30,15 +30,15 @@ LINK_MINUTES_MIN: Final = 60
 class GridBlock(NamedTuple):
     """A block of a timetable column from `start` to `end`, in minutes since midnight.
 
-    It is a meeting, a free period, or several overlapping meetings side by side in `lanes`. `closed` has the dates of
-    a closure during an otherwise free period.
+    It is a meeting, a free period, or several overlapping meetings side by side in `lanes`. `closure_dates` has the
+    dates of a closure during an otherwise free period.
     """
 
     start: int
     end: int
     meeting: Meeting | None = None
     lanes: Sequence[Sequence[GridBlock]] = ()
-    closed: str = ""
+    closure_dates: str = ""
 
     @property
     def height_classes(self) -> str:
@@ -57,7 +57,7 @@ class GridBlock(NamedTuple):
 
     @property
     def is_free(self) -> bool:
-        return not (self.meeting or self.lanes or self.closed)
+        return not (self.meeting or self.lanes or self.closure_dates)
 
     @property
     def is_long_enough_for_link(self) -> bool:
@@ -66,11 +66,11 @@ class GridBlock(NamedTuple):
 
 
 class GridColumn(NamedTuple):
-    """One weekday. `ask` returns the URL of the request form for a start and end, if the room can be requested."""
+    """One weekday. `request_url` links to the request form for a start and end, if the room can be requested."""
 
     title: str
     blocks: Sequence[GridBlock]
-    ask: Callable[[int, int], str] | None = None
+    request_url: Callable[[int, int], str] | None = None
 
     @property
     def is_empty(self) -> bool:
@@ -159,7 +159,9 @@ def mark_closed_periods(
                     yield GridBlock(minute, first)
                 dated_times = DatedTimes(Times(((start, end, weeks),)), (start, end, ALL_WEEKS), closure.when.calendar)
                 yield GridBlock(
-                    first, last, closed=dates_in_words(dated_times, translate) or translate("placements.whole_term")
+                    first,
+                    last,
+                    closure_dates=dates_in_words(dated_times, translate) or translate("placements.whole_term"),
                 )
                 minute = last
         if minute < block.end:

@@ -58,7 +58,7 @@ def test_read_stops_at_the_size_limit(keys: Path, tmp_path: Path) -> None:
     path, checkpoint = tmp_path / "checkpoints", signed(keys, "a", 1)
     append(path, encode_record(checkpoint) * 3, durable=False)
     contents = read(path, 2 * len(encode_record(checkpoint)) + 1)
-    assert contents is not None and (contents.signed, contents.torn) == (
+    assert contents is not None and (contents.signed, contents.torn_offset) == (
         (checkpoint, checkpoint),
         2 * len(encode_record(checkpoint)),
     )

@@ -222,10 +222,10 @@ def test_checkpoint_with_another_servers_signature_is_ignored(node: NodeFactory)
     a, b = node("a", [first_batch]), node("b")
     signed_by_b = b.sign_batch(second_batch)
     assert a.receive(signed_by_b._replace(checkpoint=a.sign_batch(second_batch).checkpoint)) == []
-    assert a.checkpoints.keeper.ignored[UNSIGNED] == 1
+    assert a.checkpoints.peer_store.ignored[UNSIGNED] == 1
     for _ in range(100):
         a.receive(signed_by_b._replace(checkpoint=a.sign_batch(second_batch).checkpoint))
-    assert a.checkpoints.keeper.ignored[FLOOD] > 0
+    assert a.checkpoints.peer_store.ignored[FLOOD] > 0
 
 
 @pytest.mark.parametrize("location", ["heads", "history"])
@@ -255,7 +255,7 @@ def test_torn_checkpoint_history_is_continued_from_its_valid_part(node: NodeFact
     a.commit(second_batch)
     a.checkpoints.close()
     contents = read(path, HISTORY_BYTES_MAX)
-    assert contents is not None and contents.torn is None
+    assert contents is not None and contents.torn_offset is None
     assert contents.signed == (a.sign_batch(first_batch[-1]), a.sign_batch(second_batch[-1]))
 
 
@@ -292,7 +292,7 @@ def test_checkpoint_signed_by_a_revoked_key_does_not_stop_the_server(node: NodeF
     revoke_keys(config.keys, principals.server("a"))
     a.start()
     assert a.receive(revoked_checkpoint) == []
-    assert a.checkpoints.keeper.ignored[UNSIGNED] == 1
+    assert a.checkpoints.peer_store.ignored[UNSIGNED] == 1
 
 
 def test_server_ignores_a_checkpoint_far_ahead_of_its_log(node: NodeFactory) -> None:
@@ -300,16 +300,16 @@ def test_server_ignores_a_checkpoint_far_ahead_of_its_log(node: NodeFactory) -> 
     a, b = node("a"), node("b", [batch])
     near_seq, far_seq = (batch.last_seq + AHEAD_EVENTS_MAX + beyond for beyond in (0, 1))
     b.receive(a.sign_batch(batch, seq=far_seq))
-    assert b.checkpoints.keeper.checkpoints_of("a") == ()
+    assert b.checkpoints.peer_store.checkpoints_of("a") == ()
     b.receive(a.sign_batch(batch, seq=near_seq))
-    assert b.checkpoints.keeper.checkpoints_of("a") == (a.sign_batch(batch, seq=near_seq),)
+    assert b.checkpoints.peer_store.checkpoints_of("a") == (a.sign_batch(batch, seq=near_seq),)
 
 
 def test_witness_ignores_a_checkpoint_from_a_future_epoch(node: NodeFactory, config: ClusterConfig) -> None:
     (batch,) = chain(1)
     a, witness, now = node("a"), WitnessCheckpoints(config, lambda: batch.epoch), ClockReading(0, 0)
     witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.sign_batch(batch, epoch=batch.epoch + 1))), now)
-    assert witness.keeper.ignored[IMPLAUSIBLE] == 1
+    assert witness.peer_store.ignored[IMPLAUSIBLE] == 1
     witness.on_message(b"a", Checkpointed(CLUSTER, encode(a.sign_batch(batch))), now)
-    assert witness.keeper.checkpoints_of("a") == (a.sign_batch(batch),)
+    assert witness.peer_store.checkpoints_of("a") == (a.sign_batch(batch),)
     witness.close()

@@ -103,9 +103,9 @@ def test_r19_witness_rebuild_exceeds_the_generation_that_a_server_answered(clust
     if is_exported:
         export_registers(cluster.config.server("b"), cluster.config.witness.data)
         cluster.lose_data("b")
-    assert rebuild_witness(cluster.config).is_anew, "b would ignore the witness's intact register"
+    assert rebuild_witness(cluster.config).is_new_register, "b would ignore the witness's intact register"
     assert cluster.stored_register() == Register("c", 8, cluster.a, (cluster.a,), 6)
-    assert not rebuild_witness(cluster.config).is_anew
+    assert not rebuild_witness(cluster.config).is_new_register
 
 
 def test_witness_rebuild_uses_a_saved_server_register_only_once(cluster: StoppedCluster) -> None:
@@ -135,7 +135,7 @@ def test_missing_old_or_damaged_register_is_rebuilt_and_the_old_file_is_kept(
     assert rebuild_witness(cluster.config) == (True, ())
     assert cluster.stored_register() == Register("c", 8, cluster.a, (cluster.a,), 2, "")
     assert [backup_file.read_bytes() for backup_file in path.parent.glob("register.aside-*")] == old_contents
-    assert not rebuild_witness(cluster.config).is_anew, "a second rebuild changes nothing"
+    assert not rebuild_witness(cluster.config).is_new_register, "a second rebuild changes nothing"
 
 
 @pytest.mark.parametrize("running", ["server-a", "server-b", "witness"])

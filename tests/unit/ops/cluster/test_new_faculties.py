@@ -50,8 +50,8 @@ def test_confirmed_faculty_name_is_added_although_it_resembles_an_existing_one()
 
 def test_new_faculties_get_ids_that_no_faculty_has_had(tmp_path):
     config = replace(new_cluster(tmp_path), logged=LoggedSettings(True, None, {3: "Nursing"}))
-    assert plan_new_faculties(config, [1, 5], {"Law": 1, "Music": 1}).planned == {6: "Law", 7: "Music"}
-    assert plan_new_faculties(config, [], {"Law": 1}).planned == {4: "Law"}
+    assert plan_new_faculties(config, [1, 5], {"Law": 1, "Music": 1}).names_by_new_id == {6: "Law", 7: "Music"}
+    assert plan_new_faculties(config, [], {"Law": 1}).names_by_new_id == {4: "Law"}
 
 
 @pytest.mark.parametrize(("is_active", "count", "message"), [(True, 61, "limit is 60"), (False, 1, "upgrade finish")])

@@ -162,7 +162,7 @@ def test_explain_and_the_log_give_dates_and_earlier_values(run, campus):
 def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
     history = campus.history
     follower = SimpleNamespace(history=history, requests=RequestQuery(history))
-    announcer = RoomAnnouncer(follower, SimpleNamespace(default_term=TERM), SimpleNamespace(campus=tmp_path))
+    announcer = RoomAnnouncer(follower, SimpleNamespace(default_term=TERM), SimpleNamespace(rooms_directory=tmp_path))
     messages = announcer._announcements_by_group(
         EventLogReader(history).event(campus.closed_seq), get_translations("en")
     )
@@ -174,7 +174,7 @@ def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
 def test_week_grid_marks_the_hours_in_which_a_room_is_closed(campus):
     closure = limited_closures(campus.history, TERM)["A-2"]
     blocks = mark_closed_periods(build_grid_blocks((), 480, 720), closure, 1, get_translations("en"))
-    assert [(block.start, block.end, block.closed) for block in blocks] == [
+    assert [(block.start, block.end, block.closure_dates) for block in blocks] == [
         (480, 540, ""),
         (540, 570, "November 3"),
         (570, 720, ""),

@@ -202,7 +202,7 @@ def test_preview_does_not_call_a_closed_room_just_taken(campus, language, word):
     with campus.acting_as(IMPORT):
         release(campus, "algebra")
     campus.correct(closes=("A2",), **on("2027-04-05"))
-    [change] = plan(campus).left_alone
+    [change] = plan(campus).skipped_changes
     assert word in import_change_in_words(change, get_translations(language))
 
 

@@ -275,7 +275,9 @@ def test_unauthorized_key_suggests_keys_list() -> None:
     assert first == "UNAVAILABLE (NOT_LET_IN) in 2054.0 ms: nothing was asked"
     assert last.strip() == "aulario keys list --dir d"
     assert asking._exit_code(refused) == 3
-    assert "again" not in asking._reply_json_fields(RELEASE, refused, REPLY_OPTIONS.again), "that would be refused, too"
+    assert "again" not in asking._reply_json_fields(RELEASE, refused, REPLY_OPTIONS.retry_command), (
+        "that would be refused, too"
+    )
 
 
 def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
@@ -283,7 +285,7 @@ def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     again = release_module._retry_command(request, "--dir d", asking.OPERATOR)
     assert again == """aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir d"""
     unknown = Res("t3", "UNKNOWN", None, "no server that leads answered operator:local")
-    options = REPLY_OPTIONS._replace(again=again)
+    options = REPLY_OPTIONS._replace(retry_command=again)
     lines = [*asking._reply_lines(request, unknown, options, 9.0)]
     assert (lines[0].startswith("UNKNOWN in "), lines[-1].splitlines()[-1].strip()) == (True, again)
     fields = asking._reply_json_fields(request, unknown, again)

@@ -44,7 +44,7 @@ def code_in(result):
 def test_repeated_as_option_grants_every_principal_until_one_key_is_revoked(people, aulario):
     cookie = people.sign_in(code_in(aulario("web", "link", "--as", "faculty:1", "--as", "program:1/*")))
     person = people.user_for_cookie(cookie)
-    assert person.speaks_as == COORDINATOR
+    assert person.identities == COORDINATOR
     assert aulario("keys", "revoke", "program:1/*").exit_code == 0
     assert people.user_for_cookie(cookie) is None
     assert not people.is_session_valid(person)
@@ -59,14 +59,14 @@ def test_link_is_refused_if_any_principal_has_no_key(people, aulario, tmp_path):
 def test_codes_and_cookies_in_the_released_format_stay_valid(people, tmp_path):
     (tmp_path / "web/codes").mkdir()
     (tmp_path / "web/codes" / sha256(b"0123456789ABCDEF").hexdigest()).write_text("auditor:local")
-    assert people.user_for_cookie(people.sign_in("0123-4567-89ab-cdef")).speaks_as == (principal("auditor:local"),)
+    assert people.user_for_cookie(people.sign_in("0123-4567-89ab-cdef")).identities == (principal("auditor:local"),)
     _, fingerprint = people.key_for_new_session("operator:local")
     restricted, unrestricted = (
         people.user_for_cookie(load_cookie_signer(tmp_path).dumps(["operator:local", fingerprint, flag]))
         for flag in (True, False)
     )
-    assert restricted.speaks_as == (principal("operator:local"),)
-    assert set(unrestricted.speaks_as) > set(COORDINATOR)
+    assert restricted.identities == (principal("operator:local"),)
+    assert set(unrestricted.identities) > set(COORDINATOR)
 
 
 def test_invitation_works_once_and_its_session_ends_when_it_is_revoked(people, operator, tmp_path):
@@ -74,7 +74,7 @@ def test_invitation_works_once_and_its_session_ends_when_it_is_revoked(people, o
     cookie = people.sign_in(code.lower())
     assert people.sign_in(code) is None
     person = people.user_for_cookie(cookie)
-    assert (person.speaks_as, person.audit_name, person.name) == (COORDINATOR, 'Ana "Ñ" \\', None)
+    assert (person.identities, person.audit_name, person.name) == (COORDINATOR, 'Ana "Ñ" \\', None)
     last_act = json.loads((tmp_path / "web/acts.jsonl").read_text().splitlines()[-1])
     assert (last_act["who"], last_act["act"]) == (person.audit_name, "signed in")
     people.grants.revoke([person.grant])
@@ -91,7 +91,7 @@ def test_invited_session_ends_when_one_of_its_keys_is_revoked(people, operator, 
 def test_invited_operator_books_for_every_faculty_but_is_no_other_operator(people, operator, aulario):
     assert aulario("keys", "new", "operator:eva").exit_code == 0
     person = people.user_for_cookie(people.sign_in(people.create_named_link(operator, "Ana", [operator.principal])))
-    assert set(person.speaks_as) == set(people.local_principals()) - {principal("operator:eva")}
+    assert set(person.identities) == set(people.local_principals()) - {principal("operator:eva")}
 
 
 def test_unused_link_lasts_seven_days_and_its_session_thirty(people, operator, monkeypatch, tmp_path):

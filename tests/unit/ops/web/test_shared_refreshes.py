@@ -66,7 +66,7 @@ def test_viewers_with_equal_permissions_share_an_anonymous_rendering():
 @pytest.mark.parametrize(
     ("other", "shown"),
     [
-        ({"person": ANA._replace(speaks_as=(faculty(2),))}, repr(faculty(2))),
+        ({"person": ANA._replace(identities=(faculty(2),))}, repr(faculty(2))),
         ({"person": None}, "None"),
         ({"cookie": "aulario-language=en"}, "en"),
         ({"query": b"periodo=2027-1"}, ""),

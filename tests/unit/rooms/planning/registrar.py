@@ -68,7 +68,7 @@ class Registrar:
         self, rows, header=HEADER, *, cross_listed=False, apart=False, keeps_rooms=False, faculty_ids=None, **options
     ):
         imported = self.read(header + rows, apart=apart)
-        imported = imported.with_combined_sections(imported.combinable) if cross_listed else imported
+        imported = imported.with_combined_sections(imported.combinable_listings) if cross_listed else imported
         imported = imported.with_named_rooms() if keeps_rooms else imported
         machine = self.driver.machine.fresh()
         machine.restore(self.driver.machine.to_plain())
@@ -104,7 +104,7 @@ class Registrar:
         with self._attributed(Attribution(undone_import_id=self.import_id)):
             for step in plan.steps:
                 assert step.refused_changes(self.driver.do(step.command)) == []
-        return plan.left_alone
+        return plan.skipped_changes
 
     def place_by_hand(self, transaction_id, *, classrooms=1, since="", **values):
         """Request a denied row again with other values, as the form does. Return the result."""
@@ -163,7 +163,9 @@ class Registrar:
     def send_as_released(self, rows, header=HEADER, *, cross_listed=False):
         """Send rows without their dates, details and origin, as earlier releases did."""
         imported = self.read(header + rows)
-        for request in (imported.with_combined_sections(imported.combinable) if cross_listed else imported).requests:
+        for request in (
+            imported.with_combined_sections(imported.combinable_listings) if cross_listed else imported
+        ).requests:
             self._reserve(request.transaction_id, request, Requirements(*request.fit[:7]))
 
     def book(self, name, seats, *hours, labs=0, **fields):
@@ -193,7 +195,7 @@ class Registrar:
 
     def kinds(self):
         """Return the kind of each result of the latest import, followed by the names of its missing rows."""
-        return [*(str(row.kind) for row in self.report.rows), *(row.name for row in self.report.missing)]
+        return [*(str(row.kind) for row in self.report.rows), *(row.name for row in self.report.missing_bookings)]
 
     def sections(self):
         return PlacementQuery(self.history, TERM).sections

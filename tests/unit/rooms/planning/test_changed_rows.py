@@ -145,7 +145,7 @@ def test_dates_are_read_with_the_terms_calendar():
         "Bio,Sa 8-10,2026-12-19,2026-12-19"
     )
     assert [request.fit.weeks for request in imported.requests] == [0, 0b11], "a range over the whole term skips breaks"
-    assert [row.why[0].code for row in imported.left_out] == ["not_in_term"]
+    assert [row.reasons[0].code for row in imported.skipped_rows] == ["not_in_term"]
     with pytest.raises(InvalidImportFile, match="begins on 2026-08-31"):
         registrar.read(HEADER + "Art,A,80,Mo 8-10,", first_day=date(2026, 8, 24))
 
@@ -167,9 +167,11 @@ LISTED = "Course,Section,Max Enrollment,Hours,Room,Taught with\n"
 )
 def test_cross_listed_sections_are_recognized(rows, combined):
     imported = Registrar().read(LISTED + rows)
-    assert [(request.program, request.fit.also, request.fit.seats) for _, request in imported.combinable] == combined
+    assert [
+        (request.program, request.fit.also, request.fit.seats) for _, request in imported.combinable_listings
+    ] == combined
     assert len(imported.requests) == len(rows.splitlines()), "combining is off unless requested"
-    combined_import = imported.with_combined_sections(imported.combinable)
+    combined_import = imported.with_combined_sections(imported.combinable_listings)
     assert sum(len(combined_import.source_rows[request.transaction_id]) for request in combined_import.requests) == len(
         imported.requests
     )
@@ -177,7 +179,7 @@ def test_cross_listed_sections_are_recognized(rows, combined):
 
 def test_combined_enrollment_capped_by_the_previous_room_is_explained():
     imported = Registrar().read(LISTED + "Art,A,25,Mo 8-10,plain,\nLaw,B,20,Mo 8-10,plain,")
-    [text] = [cross_listing_in_words(group, TEXTS) for group in imported.combinable]
+    [text] = [cross_listing_in_words(group, TEXTS) for group in imported.combinable_listings]
     assert text == "Art A (25) + Law B (20): 40 students, limited by their previous room"
 
 

@@ -210,7 +210,7 @@ def test_exam_that_is_over_is_neither_moved_nor_missing(registrar):
 def test_unclear_row_shows_its_room_and_is_not_missing(registrar):
     registrar.send("Art,01,30,Mo 8-10,\nLaw,A,20,Tu 8-10,")
     registrar.send("Art,1,30,Mo 25-26,\nLaw,A,20,Tu 8-10,", releases_missing=True)
-    assert (registrar.kinds(), registrar.report.unclear[0].rooms) == (["unchanged"], ["computers"])
+    assert (registrar.kinds(), registrar.report.unreadable_rows[0].rooms) == (["unchanged"], ["computers"])
 
 
 def test_rows_of_one_section_pair_by_their_times_and_are_ambiguous_otherwise(registrar):

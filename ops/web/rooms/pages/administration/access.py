@@ -67,7 +67,11 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
     def render_access_page(
         request: Request, status: int = 200, template: str = "rooms/access.html", **values: Any
     ) -> Response:
-        person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        person, people, translate = (
+            _require_user(request),
+            get_site_context(request).sessions,
+            translations_for(request),
+        )
         available = set(people.local_principals())
         faculties = {
             str(faculty_id): name
@@ -110,7 +114,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         _require_operator(request)
         if not (name := normalize_nfc(request.query_params.get("persona", ""))):
             return render_access_page(request)
-        grants = get_site_context(request).people.grants.list_valid_grants()
+        grants = get_site_context(request).sessions.grants.list_valid_grants()
         own = [grant for grant in grants if _signs_in_person(grant, name)]
         created = [grant for grant in grants if is_same_person(grant.creator, name) and grant not in own]
         similar_names = find_other_spellings(name, [grant.name for grant in grants if grant.kind == LINK])
@@ -131,7 +135,11 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         return create_link(request, form)
 
     def create_link(request: Request, form: FormData) -> Response:
-        person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        person, people, translate = (
+            _require_user(request),
+            get_site_context(request).sessions,
+            translations_for(request),
+        )
         name = clean_text(str(form.get("nombre", "")))
         role, faculty = str(form.get("rol", "")), str(form.get("facultad", ""))
         if role not in (OPERATOR, READER, COORDINATOR, REQUESTER):
@@ -168,14 +176,18 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
     def create_or_revoke_tokens(request: Request, form: FormData) -> Response:
         if "revoca" not in form:
             return create_token(request, form)
-        people = get_site_context(request).people
+        people = get_site_context(request).sessions
         named = tokens.find_tokens_by_name(people, str(form["revoca"]))
         if named and not any(token in named for token in _manageable_grants(_require_user(request), people)):
             raise HTTPException(403)
         return _revoke_selected_grants(request, lambda grant: grant in named)
 
     def create_token(request: Request, form: FormData) -> Response:
-        person, people, translate = _require_user(request), get_site_context(request).people, translations_for(request)
+        person, people, translate = (
+            _require_user(request),
+            get_site_context(request).sessions,
+            translations_for(request),
+        )
         name, role = normalize_nfc(str(form.get("nombre", "")).strip()), str(form.get("permisos", ""))
         selected, is_confirmed = list(map(str, form.getlist("como"))), form.get("confirmado") == name
         chosen = selected or role.split()
@@ -213,7 +225,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
 
 
 def _revoke_selected_grants(request: Request, is_selected: Callable[[Grant], bool], **query: str) -> Response:
-    person, people = _require_user(request), get_site_context(request).people
+    person, people = _require_user(request), get_site_context(request).sessions
     is_shared = revoke_grants(people, person, list(filter(is_selected, _manageable_grants(person, people))))
     url = URL(request.scope["path"] if is_shared else f"{request.scope['path']}?{LOCAL_ONLY}")
     return RedirectResponse(url.include_query_params(**query), 303)
@@ -238,7 +250,7 @@ def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Grant
 def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:
     if person.grant and not operator_principal(person):
         return {}  # a token would outlast the link
-    roles = [principal for principal in person.speaks_as if principal.kind in ROLES]
+    roles = [principal for principal in person.identities if principal.kind in ROLES]
     if operator_principal(person):
         roles.append(principals.REQUESTER)
     return {str(role): role for role in roles}

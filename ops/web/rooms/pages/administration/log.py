@@ -65,32 +65,32 @@ class DescribedEvent(NamedTuple):
     """An event with its translated description and actor."""
 
     event: LogEvent
-    what: str
-    who: str
+    description: str
+    actor: str
 
 
 class EventListRow(NamedTuple):
-    """A row in the list of events. `omitted` counts the changed requests that `changes` leaves out."""
+    """A row in the list of events. `omitted_count` counts the changed requests that `changes` leaves out."""
 
-    described: DescribedEvent
+    described_event: DescribedEvent
     changes: Sequence[str]
-    omitted: int
+    omitted_count: int
     reason: str = ""
 
 
 class RoomsAtEvent(NamedTuple):
     """The room map as of an event. `term` is None if no term had been opened yet.
 
-    - `changed`: the ids of the rooms that the event changed
+    - `changed_rooms`: the ids of the rooms that the event changed
     - `changes`: translated descriptions of those changes
     - `has_moves`: whether the event is a correction that moved or released rooms
     """
 
-    described: DescribedEvent
+    described_event: DescribedEvent
     hash: str | None
     term: str | None
     buildings: Sequence[MapBuilding]
-    changed: Collection[str]
+    changed_rooms: Collection[str]
     changes: Sequence[str]
     has_moves: bool = False
 
@@ -185,8 +185,8 @@ def _event_list_row(
         key = "log.imported" if event.seq in filters.imports else "log.import_undone"
         what = translate(key, term=summary.term, result=import_result_in_words(summary, translate))
         if len(summary.faculty_ids) > 1:  # the event's role is only that of the first row's faculty
-            described = described._replace(who=person_in_words(history, event.seq, translate))
-        return EventListRow(described._replace(what=what), (), 0)
+            described = described._replace(actor=person_in_words(history, event.seq, translate))
+        return EventListRow(described._replace(description=what), (), 0)
     if event.type != CORRECTED:
         principals = event.body.get("principals")  # of a new link or token
         return EventListRow(described, [", ".join(principals)] if principals else (), 0)
@@ -201,7 +201,7 @@ def _event_list_row(
         return EventListRow(described, (), omitted)
     # Readers look for a course or a room, so the first change is the headline.
     reason = translated_reason(event.body["reason"], translate)
-    return EventListRow(described._replace(what=changes[0]), changes[1:], omitted, reason)
+    return EventListRow(described._replace(description=changes[0]), changes[1:], omitted, reason)
 
 
 def _format_verify_command(verifier: LogVerifier) -> str | None:
@@ -248,7 +248,7 @@ async def _room_map_at_event(
         digest,
         term,
         buildings=group_rooms_by_building(room_map, translate),
-        changed=changed_rooms,
+        changed_rooms=changed_rooms,
         changes=sentences,
         has_moves=bool(moves),
     )
@@ -258,7 +258,7 @@ def _room_state_changes(
     follower: LogFollower, room_map: RoomMap, seq: int, translate: Translations
 ) -> tuple[set[str], list[str]]:
     """Return the rooms whose state event `seq` changed, and a sentence for each new state."""
-    previous_states = {cell.room.id: cell.state for cell in follower.campus.rooms(room_map.term, seq - 1)}
+    previous_states = {cell.room.id: cell.state for cell in follower.room_status.rooms(room_map.term, seq - 1)}
     changed_rooms, counts = set(), Counter[str]()
     for cell in room_map.cells:
         if cell.room.id not in previous_states:
@@ -289,5 +289,5 @@ def _term_of_event(event: LogEvent, follower: LogFollower) -> str | None:
         return booking.term.name
     if event.body.get("term") is not None:
         return str(event.body["term"])
-    opened = [term.name for term in follower.campus.terms() if term.opened_seq <= event.seq]
+    opened = [term.name for term in follower.room_status.terms() if term.opened_seq <= event.seq]
     return opened[-1] if opened else None

@@ -62,7 +62,7 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Bas
         if source not in history.terms:
             return RedirectResponse(url_with_query("/periodos", query) + "#import-rooms", 303)
 
-        record = partial(get_site_context(request).people.record_in_audit_trail, person, term=name)
+        record = partial(get_site_context(request).sessions.record_in_audit_trail, person, term=name)
         rooms = tuple(history.terms[source].catalog.current_rooms)
         command = OpenRequest(str(uuid4()), name, rooms, keeps_allocations=True)
         reply = await sender.send_admin_command(operator, command, partial(record, "gave a term its rooms"), person)

@@ -53,8 +53,8 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
             request,
             "rooms/system.html",
             rows=rows,
-            diagnosis=diagnose(cluster_status.answers, translate.language),
-            summary=_cluster_headline(cluster_status.answers["servers"], follower, translate),
+            diagnosis=diagnose(cluster_status.responses, translate.language),
+            summary=_cluster_headline(cluster_status.responses["servers"], follower, translate),
             latency=latency_cells(cluster_status.latencies_us, translate),
             failovers=last_failovers(follower.history, translate),
             is_operator=operator_principal(current_user(request)) is not None,
@@ -80,7 +80,7 @@ def _cluster_headline(servers: Sequence[Mapping[str, Any]], follower: LogFollowe
 
 
 def _process_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
-    answers, seen_us = cluster_status.answers, cluster_status.seen_us
+    answers, seen_us = cluster_status.responses, cluster_status.last_response_us
     yield from _server_rows(cluster_status, translate)
     if witness := answers.get("witness"):
         names = (
@@ -96,7 +96,7 @@ def _process_rows(cluster_status: ClusterStatus, translate: Translations) -> Ite
 
 
 def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
-    answers, seen_us = cluster_status.answers, cluster_status.seen_us
+    answers, seen_us = cluster_status.responses, cluster_status.last_response_us
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync_server_names(answers, server) for server in servers if server["active"]), set())
@@ -117,7 +117,7 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
 
 
 def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
-    answers, seen_us = cluster_status.answers, cluster_status.seen_us
+    answers, seen_us = cluster_status.responses, cluster_status.last_response_us
     for interface in answers["web_interfaces"]:
         last_seen_us, server = seen_us.get(process_label(interface)), interface["follows"]
         if not (interface["expected"] or last_seen_us):
@@ -166,9 +166,9 @@ class FailoverRow(NamedTuple):
     seq: int
     ts_us: int
     primary: str
-    total: str
-    detect: str
-    promote: str
+    total_time: str
+    detection_time: str
+    promotion_time: str
 
 
 def latency_cells(latencies_us: Mapping[int, int], translate: Translations) -> dict[str, str]:
@@ -198,9 +198,9 @@ def last_failovers(history: RequestHistory, translate: Translations) -> list[Fai
             seq=seq,
             ts_us=history.ts_us(seq),
             primary=fields["primary"],
-            total=_format_milliseconds(detect_ms + promote_ms, translate),
-            detect=_format_milliseconds(detect_ms, translate),
-            promote=_format_milliseconds(promote_ms, translate),
+            total_time=_format_milliseconds(detect_ms + promote_ms, translate),
+            detection_time=_format_milliseconds(detect_ms, translate),
+            promotion_time=_format_milliseconds(promote_ms, translate),
         )
         rows.append(row)
         if len(rows) == FAILOVERS_SHOWN:

@@ -60,7 +60,7 @@ class TermRow(NamedTuple):
 
     name: str
     rooms: int
-    taken: int
+    taken_rooms: int
     state: str
     calendar: TermCalendar | None
 
@@ -70,7 +70,7 @@ class CatalogUpload(NamedTuple):
 
     term: str
     name: str
-    found: RoomImport
+    room_import: RoomImport
     transaction_id: str
     review: FileReview
 
@@ -138,7 +138,7 @@ def build_routes(
         upload, translate = uploads.get(request.path_params["key"]), translations_for(request)
         if upload is None:
             raise HTTPException(404, translate("lists.gone"))
-        history, room_import = follower.history, upload.found
+        history, room_import = follower.history, upload.room_import
         old_rooms = history.terms[upload.term].catalog.current_rooms if upload.term in history.terms else ()
         effects = None if room_import.catalog is None else preview_catalog(history, upload.term, room_import.catalog)
         losing = () if room_import.catalog is None else requests_losing_rooms(history, upload.term, room_import.catalog)
@@ -162,17 +162,19 @@ def build_routes(
     async def apply_room_list(request: Request) -> Response:
         form, upload, person = await read_form(request), uploads.get(request.path_params["key"]), current_user(request)
         operator = operator_principal(person)
-        if upload is None or upload.found.catalog is None:
+        if upload is None or upload.room_import.catalog is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         if operator is None or person is None:
             raise HTTPException(403)
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
         renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
-        losing = partial(requests_losing_rooms, follower.history, upload.term, upload.found.catalog, renamed_rooms)
+        losing = partial(
+            requests_losing_rooms, follower.history, upload.term, upload.room_import.catalog, renamed_rooms
+        )
         displayed = losing(parse_displayed_seq(form, follower))
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
-        rooms = tuple(upload.found.catalog.current_rooms)
+        rooms = tuple(upload.room_import.catalog.current_rooms)
         command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
         sessions: UserSessions = request.state.people
         note = partial(sessions.record_in_audit_trail, person, "gave a term its rooms", term=command.term)
@@ -190,7 +192,7 @@ def build_routes(
             request,
             "rooms/close_term.html",
             term=term,
-            groups=len(follower.campus.timed_requests(name)),
+            groups=len(follower.room_status.timed_requests(name)),
             id=request.query_params.get("id") or str(uuid4()),
             is_wrong="mal" in request.query_params,
         )

@@ -73,7 +73,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), reason, dismisses=(key,))
         note = partial(
-            get_site_context(request).people.record_in_audit_trail,
+            get_site_context(request).sessions.record_in_audit_trail,
             person,
             "dismissed a request",
             transaction=key[1],

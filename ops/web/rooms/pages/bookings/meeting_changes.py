@@ -58,7 +58,7 @@ class FreeRoomChoices(NamedTuple):
     """The free rooms that suit a booking, and those that are too small or lack a feature."""
 
     suitable: Sequence[Room]
-    others: Sequence[Room]
+    unsuitable: Sequence[Room]
 
 
 Step = Callable[[Request, SelectedMeeting, SelectedMeetings], Awaitable[Response]]
@@ -81,7 +81,7 @@ def build_routes(
         lifecycle = require_lifecycle_from_url(request, follower)
         selected = selected_meeting(request, follower, lifecycle)
         is_open = lifecycle.result == CONFIRMED or (restores and lifecycle.is_restorable)
-        if selected is None or not (is_open and selected.editor.base.actor):
+        if selected is None or not (is_open and selected.editor.base_command.actor):
             raise HTTPException(403)
         return selected
 
@@ -180,7 +180,7 @@ def build_routes(
         # The servers choose the rooms of a booking that needs several at once, or that no single room can take.
         if len(times_by_overlap_count(placement.times for placement in editor.booking.placements)) <= 1:
             choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, added_times)
-            free_ids = {room.id for room in (*choices.suitable, *choices.others)}
+            free_ids = {room.id for room in (*choices.suitable, *choices.unsuitable)}
             if free_ids and selected.room_id not in free_ids:
                 if params.get("destino") not in free_ids:
                     return render_form({}, choices)
@@ -232,7 +232,7 @@ def _free_rooms(
         own_times = booking.rooms_during(booking.meetings).get(selected.rooms[0], NEVER)
         free |= catalog.bits[position] & availability.free_during(times - own_times)
         as_lab = any(placement.as_lab for placement in booking.placements if placement.room == position)
-    if not is_operator(selected.editor.base.actor):
+    if not is_operator(selected.editor.base_command.actor):
         free &= catalog.rooms_open_to(booking.faculty_id)
     if not as_lab:
         free &= ~catalog.labs

@@ -83,7 +83,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
                 return _redirect_offer_gone(denied)
             new_request = _build_remedy_request(history, denied, remedy, transaction_id)
             note = partial(
-                get_site_context(request).people.record_in_audit_trail,
+                get_site_context(request).sessions.record_in_audit_trail,
                 person,
                 "asked for rooms",
                 faculty=denied.faculty_id,
@@ -114,7 +114,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         release = build_release_command(base, key, booking_of(history, lifecycle.number), CorrectionScope.from_now())
         assert isinstance(release, Release), "only a part of a booking is released by a correction"
         note = partial(
-            get_site_context(request).people.record_in_audit_trail, person, "undid a booking", transaction=key[1]
+            get_site_context(request).sessions.record_in_audit_trail, person, "undid a booking", transaction=key[1]
         )
         answer = await sender.send_admin_command(
             actor, command_to_request(release._replace(is_undo=True)), note, person

@@ -183,7 +183,7 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
         "date": date_in_words(day, translate, weekday=True),
         "former_meeting": former_meeting,
         "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(lifecycle.number, *moved_to[:2])),
-        "may_restore": is_open and bool(editor.base.actor),
+        "may_restore": is_open and bool(editor.base_command.actor),
         "people": editor.booking.requirements.seats_on(day),
         "is_past": shown_meeting is not None and has_ended(shown_meeting),
         "has_later": bool(editor.meetings) and editor.meetings[-1] != selected.meeting,

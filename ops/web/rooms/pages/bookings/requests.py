@@ -37,7 +37,7 @@ class RequestListRow(NamedTuple):
     """A row in the list of requests, with the current rooms. `problem` names the dates without a room."""
 
     lifecycle: RequestLifecycle
-    asked: str
+    requested_rooms: str
     result: str
     when: str
     rooms: Sequence[str]
@@ -113,7 +113,7 @@ def request_list_row(history: RequestHistory, lifecycle: RequestLifecycle, trans
     is_dismissed = history.booking_by_number(lifecycle.number).dismissed_seq
     return RequestListRow(
         lifecycle,
-        asked=room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
+        requested_rooms=room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
         result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
         when=meetings_in_words(schedule.when, translate),
         rooms=rooms,

@@ -20,15 +20,15 @@ from projections.rooms.queries.room_status import FREE, SHARED, TAKEN
 class RoomChoices(NamedTuple):
     """The rooms that can be selected. Each field is keyed by room id.
 
-    - `offered`: for a swap, the programs in the room; otherwise ""
+    - `descriptions`: for a swap, the programs in the room; otherwise ""
     - `closures`: when a room is closed, if that is only part of the term
-    - `too_small`: a warning, if the move or swap would leave a section with too few seats
+    - `capacity_warnings`: a warning, if the move or swap would leave a section with too few seats
     - `sections`: for a closure, the request numbers of the sections with meeting times in the room
     """
 
-    offered: Mapping[str, str]
+    descriptions: Mapping[str, str]
     closures: Mapping[str, str]
-    too_small: Mapping[str, str]
+    capacity_warnings: Mapping[str, str]
     sections: Mapping[str, Sequence[int]]
 
 

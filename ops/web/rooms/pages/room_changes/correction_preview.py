@@ -79,9 +79,9 @@ class AffectedSectionRow(NamedTuple):
     request: int
     name: str
     needs: str
-    had: str
-    gets: Sequence[str]
-    lacks: str
+    former_rooms: str
+    new_rooms: Sequence[str]
+    unplaced_dates: str
     warning: str
     field: str
     alternatives: Sequence[Room]
@@ -92,7 +92,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
     def require_pending_correction(request: Request) -> PendingCorrection:
-        pending_correction, person = previews.pending.get(request.path_params["key"]), current_user(request)
+        pending_correction, person = previews.pending_corrections.get(request.path_params["key"]), current_user(request)
         if pending_correction is None:
             raise HTTPException(404, translations_for(request)("preview.expired"))
         if person is None or not person.may_act_as(principal(pending_correction.command.actor)):
@@ -122,9 +122,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             ),
             scope_note=_scope_note(command, translate),
             closures=list(closures_in_words(command, calendar, translate)),
-            unplaced=[row for row in rows if row.lacks],
-            placed=[row for row in rows if not row.lacks],
-            moving=sum(bool(row.gets) for row in rows),
+            unplaced=[row for row in rows if row.unplaced_dates],
+            placed=[row for row in rows if not row.unplaced_dates],
+            moving=sum(bool(row.new_rooms) for row in rows),
             summary=list(_summary_sentences(pending_correction, rows, translate)),
             has_effect=_has_effect(pending_correction),
             conflicts=previews.conflict_rows(request),
@@ -335,8 +335,8 @@ def _summary_sentences(
         yield translate.translate_html("preview.unchanged")
         return
     kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
-    tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.lacks) for row in rows)
-    moving = sum(bool(row.gets) and not row.lacks for row in rows)
+    tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.unplaced_dates) for row in rows)
+    moving = sum(bool(row.new_rooms) and not row.unplaced_dates for row in rows)
     if is_done:
         yield translate.translate_html("preview.applied")
     if pending_correction.ignored_today:

@@ -235,7 +235,7 @@ def build_routes(
 
 def _require_permission(person: SignedInUser | None, action_name: str) -> None:
     """Raise a 403 unless the user is an operator, or acts for a faculty and moves or swaps bookings."""
-    is_faculty = person is not None and any(identity.kind == "faculty" for identity in person.speaks_as)
+    is_faculty = person is not None and any(identity.kind == "faculty" for identity in person.identities)
     if operator_principal(person) is None and not (is_faculty and action_name in (MOVE, SWAP)):
         raise HTTPException(403)
 

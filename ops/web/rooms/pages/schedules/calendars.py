@@ -88,7 +88,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
         is_operator = operator_principal(current_user(request)) is not None
-        all_feeds = get_site_context(request).people.grants.list_valid_grants(FEED) if is_operator else []
+        all_feeds = get_site_context(request).sessions.grants.list_valid_grants(FEED) if is_operator else []
         feeds = [feed for feed in all_feeds if (feed.subject, feed.name) == selection.feed_subject]
         defaults = {"error": None, "feed_url": None}
         return render_template(
@@ -152,10 +152,10 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
 
     async def serve_feed(request: Request) -> Response:
-        if follower.freshness().since_us is None or not follower.has_caught_up():
+        if follower.freshness().last_live_us is None or not follower.has_caught_up():
             # Subscribers would delete every meeting that a partly read log lacks.
             return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
-        sections = get_site_context(request).people.grants.find(FEED, hash_secret(request.path_params["code"]))
+        sections = get_site_context(request).sessions.grants.find(FEED, hash_secret(request.path_params["code"]))
         if sections is None:
             return PlainTextResponse("This calendar does not exist or was revoked.", 404)
         workers = get_site_context(request).download_workers

@@ -82,7 +82,9 @@ def render_day_page(
     translate, params = translations_for(request), request.query_params
     search = day_filter(params, translate)
     context = schedule_context(request, history, map_builder, audience, weekday)
-    builder = replace(context.builder, people=search.seats, features=", ".join(search.features), sought=search.text)
+    builder = replace(
+        context.builder, attendee_count=search.seats, features=", ".join(search.features), search_text=search.text
+    )
     context = context._replace(builder=builder)
     schedule, day, offered = context.schedule, context.day, context.schedule.catalog.current_rooms
 
@@ -91,12 +93,14 @@ def render_day_page(
     number = min(parse_page_number(params.get("pagina", "")), len(pages))
     room_days = {room: schedule.room_day(room, day) for room in pages[number - 1]}
     times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
-    hours = displayed_hour_range(context.extent.start, context.extent.end, [*times, *filter(None, [search.free])])
+    hours = displayed_hour_range(
+        context.extent.start, context.extent.end, [*times, *filter(None, [search.free_interval])]
+    )
     rows = [
         RoomRow(
             room,
             context.url(audience.week_path, aula=room.id),
-            builder.build_room_day_blocks(room, day, room_day, hours, search.free),
+            builder.build_room_day_blocks(room, day, room_day, hours, search.free_interval),
         )
         for room, room_day in room_days.items()
     ]
@@ -111,7 +115,9 @@ def render_day_page(
         heading=_date_heading(context),
         pause=schedule.calendar.break_on(day) if schedule.calendar else None,
         search=search,
-        free_times=[format_time_input(minutes) for minutes in search.free] if search.free else ["", ""],
+        free_times=[format_time_input(minutes) for minutes in search.free_interval]
+        if search.free_interval
+        else ["", ""],
         other_times=other_times,
         found=_search_result_in_words(context, search, len(rooms)),
         buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
@@ -142,11 +148,11 @@ def _search_rooms(
 ) -> tuple[list[Room], Sequence[OtherTime]]:
     """Return the rooms that pass all filters and, if none is free in the wanted interval, other times to suggest."""
     rooms = _matching_rooms(context, search) if context.schedule.covers(context.day) else []
-    if search.free is None:
+    if search.free_interval is None:
         return rooms, ()
     candidates = {room: context.schedule.room_day(room, context.day) for room in rooms}
     rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
-    return rooms, () if rooms else _nearest_free_intervals(request, context, search.free, candidates)
+    return rooms, () if rooms else _nearest_free_intervals(request, context, search.free_interval, candidates)
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
@@ -205,9 +211,11 @@ def _search_result_in_words(context: ScheduleContext, search: DayFilter, count: 
     translate = context.builder.translate
     if not search.is_set or not context.schedule.covers(context.day):
         return ""
-    if search.free is None:
+    if search.free_interval is None:
         return translate.translate_html("schedule.found", count=count)
-    return translate.translate_html("schedule.found_free", count=count, times=time_range_in_words(*search.free))
+    return translate.translate_html(
+        "schedule.found_free", count=count, times=time_range_in_words(*search.free_interval)
+    )
 
 
 def _day_grid_url(request: Request, context: ScheduleContext, day: date, **changes: str) -> str:

@@ -29,7 +29,9 @@ from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 
 PATH: Final = "/horario"
-VISITORS: Final = Audience(PATH, f"{PATH}/semana", is_public=True, layout="rooms/public.html", static=f"{PATH}/static")
+VISITORS: Final = Audience(
+    PATH, f"{PATH}/semana", is_public=True, layout="rooms/public.html", static_path=f"{PATH}/static"
+)
 
 _ROOMS_STATIC: Final = Path(__file__).parents[2] / "static"
 _FILES: Final = {

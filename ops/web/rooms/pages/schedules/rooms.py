@@ -82,20 +82,21 @@ class RoomDetail(NamedTuple):
     - `lifecycle`: the request that has the room
     - `reason`: why that request got the room, or why the room is closed
     - `history`: requests that have had the room, newest first, each with whether it served as a lab
-    - `sharing`: the requests that have it by the hour on the days in the search, with their hours and dates
+    - `hourly_requests`: the requests that have it by the hour on the days in the search, with their hours and dates
     - `groups`, `minutes`: the number of requests that have it by the hour, and the minutes per week that they occupy
-    - `dates`, `closed`: the dates on which `lifecycle` has the room and on which it is closed, if these are limited
+    - `dates`, `closure_dates`: the dates on which `lifecycle` has the room and on which it is closed, if these are
+      limited
     """
 
     cell: RoomCell
     lifecycle: RequestLifecycle | None
     reason: str | None
     history: Sequence[tuple[RequestLifecycle, bool]]
-    sharing: Sequence[tuple[RequestLifecycle, str, str]] = ()
+    hourly_requests: Sequence[tuple[RequestLifecycle, str, str]] = ()
     groups: int = 0
     minutes: int = 0
     dates: str = ""
-    closed: str = ""
+    closure_dates: str = ""
 
     @property
     def weekly_duration_text(self) -> str:
@@ -214,7 +215,7 @@ def _booking_form_url(map_builder: RoomMapBuilder, room_map: RoomMap, cell: Room
 
 def _matching_rooms(room_map: RoomMap, buildings: Sequence[MapBuilding]) -> RoomMap:
     """Restrict the room map to the rooms that match the search's text and capacity."""
-    return room_map._replace(cells=[cell for building in buildings for cell in building.fitting])
+    return room_map._replace(cells=[cell for building in buildings for cell in building.matching_cells])
 
 
 def _parse_room_filter(request: Request) -> RoomFilter:
@@ -241,7 +242,7 @@ def _build_room_table(
         labeled.cell.room.id
         for building in group_rooms_by_building(room_map, translate, search)
         for labeled in building.rooms
-        if labeled.is_found
+        if labeled.is_match
     }
     rows = [
         _room_cells(cell, translate) | (_booking_cells(follower, booking, translate, is_export) if booking else {})
@@ -322,14 +323,14 @@ def _build_room_detail(
         history=_room_occupant_history(
             follower, cell.room.id, except_requests={booking.request for booking in by_hour}
         ),
-        sharing=list(_bookings_on_searched_days(follower, by_hour, room_map.hours, translate)),
+        hourly_requests=list(_bookings_on_searched_days(follower, by_hour, room_map.hours, translate)),
         groups=groups,
         minutes=minutes,
         dates=next(
             (date_limits_in_words(booking.when, translate) for booking in bookings if booking.request == cell.request),
             "",
         ),
-        closed=closure_in_words(cell.closure, translate) if cell.closure else "",
+        closure_dates=closure_in_words(cell.closure, translate) if cell.closure else "",
     )
 
 
@@ -346,7 +347,7 @@ def _room_occupant_history(
 ) -> list[tuple[RequestLifecycle, bool]]:
     """Return the requests that have had a room, newest first, each with whether it served as a lab."""
     occupants = []
-    for tenure in reversed(follower.campus.history(room)):
+    for tenure in reversed(follower.room_status.history(room)):
         if tenure.request not in except_requests and (lifecycle := follower.requests.lifecycle_of(tenure.request)):
             occupants.append((lifecycle, tenure.mobile))
     return occupants
@@ -395,6 +396,6 @@ def _allocation_reason(
 
 
 def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:
-    closing = follower.campus.closing_event(room_map.term, cell.room.id) if room_map.has_begun else None
+    closing = follower.room_status.closing_event(room_map.term, cell.room.id) if room_map.has_begun else None
     note = None if closing is None else follower.history.event_summary(closing)
     return None if note is None else dict(note.body).get("reason")

@@ -142,8 +142,8 @@ class ColumnChooser:
     def store_for_review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
         preselected_fields = format_columns_option(parsed_file.columns).split(",")
-        skipped_rows = parsed_file.left_out if isinstance(parsed_file, RequestImport) else ()
-        lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.why)
+        skipped_rows = parsed_file.skipped_rows if isinstance(parsed_file, RequestImport) else ()
+        lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.reasons)
         file = file._replace(sheets=parsed_file.sheets, preselected_fields=preselected_fields, lacks_ends=lacks_ends)
         key = self._uploaded_files.store(file._replace(is_detected=file.columns is None))
         form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": ALL_SHEETS}

@@ -53,22 +53,22 @@ class TableRow(NamedTuple):
 
     result: RowResult
     description: str
-    typed: str
+    times_text: str
     rooms: str
     former_rooms: str
     number: int | None = None
     faculty: str = ""
     preference: str = ""
-    had: int = 0
+    other_room_count: int = 0
     choice: int | None = None
     is_chosen: bool = False
     keep_choice: int | None = None
 
 
 class RowGroup(NamedTuple):
-    shown: Sequence[TableRow]
-    folded: Sequence[TableRow]
-    omitted: int
+    visible_rows: Sequence[TableRow]
+    collapsed_rows: Sequence[TableRow]
+    omitted_count: int
 
 
 class ImportView:
@@ -94,7 +94,8 @@ class ImportView:
         self._report = report = ImportReport(job.parsed_file, job.preview, translate, job.submission)
         self._row_indexes = {id(result): index for index, result in enumerate(report.rows)}
         self._unreadable_row_texts = {
-            id(result): row.typed for result, row in zip(report.unclear, job.parsed_file.left_out, strict=True)
+            id(result): row.times_text
+            for result, row in zip(report.unreadable_rows, job.parsed_file.skipped_rows, strict=True)
         }
         self._shows_faculties = not job.parsed_file.has_hours
 
@@ -103,7 +104,7 @@ class ImportView:
         parsed_file, preview, groups = job.parsed_file, job.preview, self._row_groups()
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
-        changed_rows = (*groups["changes"].shown, *groups["changes"].folded)
+        changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
         return {
             "counts": report.counts_by_kind,
             "groups": groups,
@@ -198,7 +199,9 @@ class ImportView:
         if (index := self._row_indexes.get(id(result))) is None:
             return row
         if result.kind in (RowKind.NEW, RowKind.UNPLACED):
-            row = row._replace(typed=job.parsed_file.typed.get(job.parsed_file.requests[index].transaction_id, ""))
+            row = row._replace(
+                times_text=job.parsed_file.times_texts.get(job.parsed_file.requests[index].transaction_id, "")
+            )
         if result.kind == RowKind.NEW and (instead := self._unmet_room_preference(result)) is not None:
             row = row._replace(
                 preference=translate("sections.instead" if instead else "sections.as_wished", rooms=instead)
@@ -209,7 +212,7 @@ class ImportView:
         is_operator = self._person is not None and self._person.operator is not None
         is_open = preview_row.conflict is not None and preview_row.conflict.can_be_overruled
         return row._replace(
-            had=0 if job.parsed_file.has_hours else preview_row.had,
+            other_room_count=0 if job.parsed_file.has_hours else preview_row.had,
             choice=index if (is_open or is_chosen) and may_change_faculty(self._person, request.faculty_id) else None,
             is_chosen=is_chosen,
             keep_choice=index if preview_row.small_room_seats and is_operator else None,
@@ -266,8 +269,8 @@ class ImportView:
             return ()
         if submission.takes_whole_week:
             return [translate("wishes.whole_week")]
-        if submission.moves_refused is not None:
-            return [self._describe_refused_moves(submission.moves_refused)]
+        if submission.move_refusal is not None:
+            return [self._describe_refused_moves(submission.move_refusal)]
         return [translate("wishes.silent")]
 
     def _describe_refused_moves(self, reason: str) -> str:
@@ -278,7 +281,7 @@ class ImportView:
         translate = self._translate
         if self._import_job.refusal:
             yield self._describe_refused_moves(self._import_job.refusal)
-        for (request, previewed, actual, _), cause in self._import_job.differences:
+        for (request, previewed, actual, _), cause in self._import_job.mismatches:
             got, shown = (
                 abbreviate_room_ids(current_rooms(result)) or translate("wishes.nothing")
                 for result in (actual, previewed)

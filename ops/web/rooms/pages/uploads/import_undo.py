@@ -44,7 +44,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
             raise HTTPException(503, translate("import_undo.no_log"))
         if request.method == "POST":
             note = partial(
-                get_site_context(request).people.record_in_audit_trail,
+                get_site_context(request).sessions.record_in_audit_trail,
                 person,
                 "undid an import",
                 term=imported.term,

@@ -177,12 +177,14 @@ class _ImportPages:
             ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes),
         )
         if parsed_file.unknown_faculties:
-            job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._follower, parsed_file, read)
+            job.unknown_faculties = await run_in_threadpool(
+                UnknownFaculties, self._config, self._follower, parsed_file, read
+            )
         return await self._start_preview(request, job)
 
     async def _start_preview(self, request: Request, job: ImportJob) -> Response:
         parsed_file = job.parsed_file
-        row_count = len(parsed_file.requests) + len(parsed_file.left_out) + len(parsed_file.problems)
+        row_count = len(parsed_file.requests) + len(parsed_file.skipped_rows) + len(parsed_file.problems)
         memory_bytes = estimate_parsed_bytes(job.file.data if job.file else b"", row_count)
         person = current_user(request)
         # An operator who has just added faculties may act for them only from the next request on.
@@ -197,18 +199,20 @@ class _ImportPages:
         """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
         key, person = request.path_params["key"], current_user(request)
         job, operator = self._uploads.get(key), operator_principal(person)
-        if job is None or job.unknown is None:
+        if job is None or job.unknown_faculties is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         if person is None or operator is None:
             raise HTTPException(403)
         confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
-        if not await job.unknown.add_offered_faculties(
+        if not await job.unknown_faculties.add_offered_faculties(
             self._command_sender, person, confirmed_names, request.state.people
         ):
             return RedirectResponse(f"{PATH}/{key}", 303)
-        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.reparse_file)
+        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown_faculties.reparse_file)
         review = job.review and job.review._replace(notes=parsed_file.notes)
-        new_job = ImportJob(job.name, job.term, parsed_file, review=review, unknown=unknown_faculties, file=job.file)
+        new_job = ImportJob(
+            job.name, job.term, parsed_file, review=review, unknown_faculties=unknown_faculties, file=job.file
+        )
         new_job.whole_term, new_job.options = job.whole_term, job.options
         return await self._start_preview(request, new_job)
 
@@ -216,7 +220,7 @@ class _ImportPages:
         job, person = self._uploads.get(request.path_params["key"]), current_user(request)
         if job is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
-        if job.unknown and not job.parsed_file.requests:
+        if job.unknown_faculties and not job.parsed_file.requests:
             return render_template(
                 request, "rooms/unknown_faculties.html", job=job, is_operator=operator_principal(person) is not None
             )
@@ -237,7 +241,7 @@ class _ImportPages:
             await job.wait_for_preview()
         if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
             await job.store_file(FileStore(self._directory))  # nothing is left to send, but the user may want the rooms
-        if job.planning is not None or job.is_sending:
+        if job.planning_progress is not None or job.is_sending:
             return self._render_import(request, job)
         return await get_site_context(request).page_workers.render_in_worker(partial(self._render_import, request, job))
 
@@ -246,7 +250,7 @@ class _ImportPages:
 
     def _render_import(self, request: Request, job: ImportJob) -> Response:
         """Render an import: its progress, its preview, or its results once sending has ended."""
-        if job.planning is not None or job.is_sending:
+        if job.planning_progress is not None or job.is_sending:
             return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
         person, rooms = current_user(request), {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
         view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
@@ -280,10 +284,14 @@ class _ImportPages:
             raise HTTPException(403)
         fields = await read_form(request)
         await job.wait_for_preview()
-        if job.planning is not None or job.is_sending or fields.get("vista", str(job.version)) != str(job.version):
+        if (
+            job.planning_progress is not None
+            or job.is_sending
+            or fields.get("vista", str(job.version)) != str(job.version)
+        ):
             return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
-        is_interrupted |= job.refused is not None  # it can continue only as a new import
+        is_interrupted |= job.error_code is not None  # it can continue only as a new import
         if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person)):
             await self._refresh_preview(job, person)
         elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
@@ -294,7 +302,7 @@ class _ImportPages:
         if job.awaits_choices:  # a script may send without the page's questions
             await self._refresh_preview(job, person)
             await job.wait_for_preview()
-            if job.planning is not None or job.submission is not None or job.exceeded_limit is not None:
+            if job.planning_progress is not None or job.submission is not None or job.exceeded_limit is not None:
                 return
         if self._is_preview_outdated(job, person):
             await self._refresh_preview(job, person)
@@ -334,7 +342,7 @@ class _ImportPages:
                 self._config, ClusterOptions(self._directory), job.term, job.options.since, own_sender
             )
             job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
-        job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
+        job.is_sending, job.error, job.refusal, job.mismatches, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
         store = FileStore(self._directory)
         await job.store_file(store)
@@ -362,8 +370,8 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     elif "elegidas" in fields or "juntos" in fields or "aulas" in fields:
         # A browser omits an empty checkbox, so `elegidas` says that the form had them all.
         if "elegidas" in fields or "juntos" in fields:
-            job.combines = fields.get("juntos") == "1"
-            job.combines_clashes = "choques" in fields if "elegidas" in fields else job.combines
+            job.combines_sections = fields.get("juntos") == "1"
+            job.combines_clashes = "choques" in fields if "elegidas" in fields else job.combines_sections
         if "elegidas" in fields or "aulas" in fields:
             job.keeps_rooms = fields.get("aulas") == "conservar"
         job.apply_file_choices()
@@ -403,7 +411,7 @@ def _send_import_job(job: ImportJob, sender: ImportSender, store: FileStore) -> 
     try:
         sender.run(is_unattended=False)
     except ImportRefused as error:
-        job.error, job.refused = str(error), error.response.code
+        job.error, job.error_code = str(error), error.response.code
     except (EsError, OSError, CommandExit) as error:
         job.error = str(error)
     finally:

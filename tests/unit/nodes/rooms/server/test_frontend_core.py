@@ -193,7 +193,7 @@ def test_backup_reports_no_program_name_mismatch() -> None:
     backup = SimulatedFrontend("b")
     backup.servers.run(lambda: None)
     backup.submit(msgpack(SOL, SOL._replace(program="Física")))
-    assert (backup.other_names, backup.metrics.other_names) == ([], 0)
+    assert (backup.other_names, backup.metrics.name_mismatches) == ([], 0)
 
 
 def test_refusals_are_counted_by_code() -> None:

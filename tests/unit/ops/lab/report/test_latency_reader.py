@@ -33,6 +33,6 @@ def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> No
 def test_cp7_report_case_fails_if_a_request_is_unanswered(status: str, is_met: bool) -> None:
     programs = workloads.FACULTIES * workloads.FACULTIES
     replies = [SimpleNamespace(term="t", status="ACCEPTED") for _ in range(programs - 1)]
-    stage = SimpleNamespace(told=[*replies, SimpleNamespace(term="t", status=status)])
+    stage = SimpleNamespace(final_replies=[*replies, SimpleNamespace(term="t", status=status)])
     case = _check_latency_table_complete(cast(Any, stage), [cast(Any, SimpleNamespace(term="t", load=(7, 2)))])
     assert case.is_met is is_met

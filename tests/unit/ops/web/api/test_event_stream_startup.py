@@ -21,7 +21,7 @@ def get(tmp_path_factory):
     assert aulario("init", "--dir", directory, "--faculties", 1).returncode == 0
     config = config_in_force(directory)
     api = ApiContext(config, directory, LogFollower(config))
-    valid_token = create_token(api.people, "reader", [READ_ONLY]).secret
+    valid_token = create_token(api.sessions, "reader", [READ_ONLY]).secret
 
     def get(path, accept, token=valid_token):
         headers = [(b"accept", accept.encode()), (b"authorization", f"Bearer {token}".encode())]

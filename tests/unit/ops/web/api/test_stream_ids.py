@@ -47,8 +47,8 @@ def stream_ids(tmp_path_factory):
     config = config_in_force(directory)
     api = ApiContext(config, directory, LogFollower(config))
     api.get_service(EventReaders)
-    create_token(api.people, "reader", [READ_ONLY])
-    [token] = api.people.grants.list_valid_grants()
+    create_token(api.sessions, "reader", [READ_ONLY])
+    [token] = api.sessions.grants.list_valid_grants()
 
     async def follow_log():
         await api.follower.start(lambda update: None)

@@ -102,7 +102,7 @@ def test_example_files_import_without_warnings_and_every_section_gets_a_room(
         site.get(url)
         files.append(site.content)
     rooms, courses = read_rooms(files[0]), read_requests(files[1], TERM, site.config.faculty_names())
-    assert not [*rooms.problems, *courses.problems, *courses.left_out, *courses.unknown_faculties]
+    assert not [*rooms.problems, *courses.problems, *courses.skipped_rows, *courses.unknown_faculties]
     assert not [note for note in (*rooms.notes, *courses.notes) if note.code in WARNINGS]
     assert course in {request.program for request in courses.requests}
 

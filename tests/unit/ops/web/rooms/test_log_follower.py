@@ -201,9 +201,9 @@ def test_stopped_reader_is_not_live_and_killed_reader_is_restarted(config: Clust
             os.kill(child.pid, signal.SIGSTOP)
             await until(lambda: not follower.freshness().is_live)
             os.kill(child.pid, signal.SIGKILL)
-            await until(lambda: "exit status 137" in follower.freshness().troubles.get("a", ""))
+            await until(lambda: "exit status 137" in follower.freshness().errors_by_server.get("a", ""))
             await until(lambda: follower.freshness().is_live)
-            assert follower.freshness().troubles == {}
+            assert follower.freshness().errors_by_server == {}
             driver.allocate("second", 1, 0)
             store(config, "a", driver.batches[-2:])
             await until(lambda: follower.requests.find_by_id("second"))
@@ -220,8 +220,8 @@ def test_damaged_log_stops_only_its_own_reader(config: ClusterConfig) -> None:
 
     async def test() -> None:
         async with following(config) as (follower, _):
-            await until(lambda: follower.freshness().is_live and "a" in follower.freshness().troubles)
-            assert "damaged" in follower.freshness().troubles["a"]
+            await until(lambda: follower.freshness().is_live and "a" in follower.freshness().errors_by_server)
+            assert "damaged" in follower.freshness().errors_by_server["a"]
             assert len(follower.requests.search()) == 2
 
     asyncio.run(test())
@@ -236,11 +236,11 @@ def test_follower_reports_diverged_logs_and_keeps_the_events_of_the_first(config
         async with following(config) as (follower, _):
             await until(lambda: follower.freshness().is_live)
             store(config, "b", other.batches)
-            await until(lambda: follower.freshness().differ_at_seq)
+            await until(lambda: follower.freshness().divergence_seq)
             first_difference = [
                 batch == other_batch for batch, other_batch in zip(driver.batches, other.batches, strict=False)
             ].index(False)
-            assert follower.freshness().differ_at_seq == other.batches[first_difference].first_seq
+            assert follower.freshness().divergence_seq == other.batches[first_difference].first_seq
             assert [lifecycle.transaction_id for lifecycle in follower.requests.search()] == ["second", "first"]
 
     asyncio.run(test())
