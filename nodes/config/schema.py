@@ -474,7 +474,7 @@ WEB: Mapping[str, ConfigKey] = {
 MAIL: Mapping[str, ConfigKey] = {
     "relay": ConfigKey(_check_relay, "`HOST:PORT`", "the SMTP server; required"),
     "security": ConfigKey(
-        _choice_checker(*MAIL_SECURITY), _format_choices(MAIL_SECURITY), "usually for port 587, 465 and 25"
+        _choice_checker(*MAIL_SECURITY), _format_choices(MAIL_SECURITY), "their usual ports are 587, 465 and 25"
     ),
     "user": ConfigKey(_check_string, _TEXT, "the account at the relay"),
     "password_file": ConfigKey(_check_path, _PATH, "file with its password"),
@@ -488,7 +488,7 @@ MAIL: Mapping[str, ConfigKey] = {
     "quiet_ms": ConfigKey(
         _check_mail_interval,
         f"1 to {MILLISECONDS_MAX}",
-        "notices wait for this long a pause in the changes, but at most ten times as long",
+        "notices are sent once changes pause for this long, or after ten times as long",
     ),
     "takeover_ms": ConfigKey(
         _check_mail_interval,

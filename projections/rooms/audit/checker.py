@@ -92,9 +92,8 @@ def check_rooms(
 ) -> list[BrokenRule]:
     """Check a committed log, and the results that clients `observed`, and return the rule violations.
 
-    Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
-    rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar, past, limit, reference,
-    activation, moment, grant, import, program, role, term-rules and request.
+    Violations within the log come first, in log order, followed by the observed results that the log contradicts.
+    docs/use/audit.md lists the rules.
 
     With `across_terms`, a room that two terms ever use at once is a double grant too; that is slow, and
     the logs of older releases may fail it.
