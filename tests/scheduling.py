@@ -9,6 +9,7 @@ from xdist.scheduler import LoadFileScheduling
 
 SHARE_A_CLUSTER = (
     "tests/acceptance/test_corrections_case.py",
+    "tests/acceptance/test_direct_client_case.py",
     "tests/acceptance/test_direct_commands_case.py",
     "tests/acceptance/test_lists_case.py",
     "tests/acceptance/test_outage_cases.py",

@@ -1,17 +1,19 @@
 """Send requests for rooms straight to the primary, for any faculty, under the key of a web interface or an operator.
 
-A background thread runs one `FacultyCore` for each faculty in use, so retries and failovers work as in a faculty
-process. Each has its own connections, because a reply names only its transaction, and two faculties may use one id.
+A background thread runs a `FacultyCore`, so retries and failovers work as in a faculty process. All faculties share it
+and its connection to each server, so their requests travel in common arrays and arrive in order. But a reply names only
+its transaction. If a second faculty uses the same id, its request therefore takes another channel.
 """
 
 from __future__ import annotations
 
 import os
 from collections import Counter, deque
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 from functools import partial
 from threading import Event, Thread
-from typing import Final
+from typing import Final, NamedTuple
 from uuid import uuid4
 
 import zmq
@@ -33,33 +35,56 @@ from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.sockets import Socket, send_parts
-from projections.rooms.commands import Reserve
 
 MAINTENANCE_US: Final = 250_000
 IDLE_US: Final = 30_000_000
-"""A faculty's connections are closed after this long without a request."""
+"""A channel is closed after this long without a request."""
 
 POSITIONS_MAX: Final = 100
 """How many of the primary's log positions are kept, at most one for each MAINTENANCE_US."""
 
 
-class _ConfiguredIds(ProgramRegistry):
-    """A registry that assigns no ids: a program without a configured one gets 0, and the primary resolves its name."""
+class Submission(NamedTuple):
+    """A faculty's request. The client's thread calls `on_result`, which must neither block nor raise."""
 
-    def id_of(self, name: str) -> int:
-        return super().id_of(name) or 0
+    faculty_id: int
+    request: ProgramRequest
+    on_result: Callable[[Res], None]
 
 
 class _DirectCore(FacultyCore):
-    def _build_reserve(self, transaction_id: str, program_id: int, request: ProgramRequest) -> Reserve:
-        reserve = super()._build_reserve(transaction_id, program_id, request)
-        return reserve._replace(by_name=True, over_capacity=request.over_capacity)
+    """A core that serves every faculty of the cluster."""
+
+    def __init__(self, config: ClusterConfig, settings: FacultySettings) -> None:
+        super().__init__(settings, ProgramRegistry(), lambda: str(uuid4()))
+        self._configured_ids: dict[tuple[int, str], int] = {}
+        for faculty in config.faculties:
+            for program_id, name in faculty.programs.items():
+                if isinstance(program_id, int):
+                    self._configured_ids.setdefault((faculty.id, name), program_id)
+
+    def faculty_using(self, transaction_id: str | None) -> int | None:
+        """Return the faculty whose request with this id is in flight or recently finished, or None."""
+        if transaction_id is None:
+            return None
+        transaction = self._in_flight.get(transaction_id) or self._finished_transactions.find_latest(transaction_id)
+        return None if transaction is None else transaction.reserve.faculty_id
+
+    def on_submission(self, submission: Submission, faculty_name: str, now: ClockReading) -> list[Effect]:
+        faculty_id, request, _ = submission
+        transaction_id = self._generate_id() if request.transaction_id is None else request.transaction_id
+        # The primary finds the id of a program that has no configured one.
+        program_id = self._configured_ids.get((faculty_id, request.program), 0)
+        reserve = self._build_reserve(transaction_id, program_id, request)._replace(
+            faculty_id=faculty_id, faculty=faculty_name, by_name=True, over_capacity=request.over_capacity
+        )
+        return self._admit_request(submission, request, transaction_id, reserve, now)
 
 
 class DirectClient:
     """A client of the servers that runs until `close`. Raises KeysError if `principal` has no key here.
 
-    `submit` and `close` may be called from any thread, and other threads may read the public attributes.
+    `submit`, `submit_all` and `close` may be called from any thread, and other threads may read the public attributes.
     """
 
     def __init__(self, config: ClusterConfig, principal: principals.Principal) -> None:
@@ -74,10 +99,10 @@ class DirectClient:
         self.loop, self.context = Loop(), sockets.context()
         self.reconnector = Reconnector(self.loop, self.context)
         self._heartbeat_timeout_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
-        self._channels_by_faculty: dict[int, _FacultyChannel] = {}
+        self._channels: list[_Channel] = []
         self._heartbeat_sockets: list[Socket] = []
         self._first_heartbeat = Event()
-        self._inbox: deque[tuple[int, ProgramRequest, Future[Res]]] = deque()
+        self._inbox: deque[Submission] = deque()
         self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._maintenance_due_us = 0
         self._thread = Thread(target=self._run, name="direct client", daemon=True)
@@ -87,9 +112,13 @@ class DirectClient:
         """Send a request. Its result arrives within `answer_ms`, with the status UNKNOWN if necessary."""
         result: Future[Res] = Future()
         result.set_running_or_notify_cancel()  # the request may be executed even if its caller stops waiting
-        self._inbox.append((faculty_id, request, result))
-        os.eventfd_write(self._wakeup_fd, 1)
+        self.submit_all([Submission(faculty_id, request, result.set_result)])
         return result
+
+    def submit_all(self, submissions: Iterable[Submission]) -> None:
+        """Send several requests together, in order. Each gets one result, as with `submit`."""
+        self._inbox.extend(submissions)
+        os.eventfd_write(self._wakeup_fd, 1)
 
     def wait_for_server(self) -> bool:
         """Wait briefly for a heartbeat of any server. Return False if none is running, or none accepts the key."""
@@ -104,7 +133,7 @@ class DirectClient:
 
     @property
     def in_flight(self) -> int:
-        return sum(channel.core.in_flight for channel in list(self._channels_by_faculty.values()))
+        return sum(channel.core.in_flight for channel in self._channels.copy())
 
     @property
     def active_server(self) -> str | None:
@@ -134,11 +163,11 @@ class DirectClient:
         self.context.term()
 
     def deadline(self) -> int:
-        deadlines = [channel.core.deadline() for channel in self._channels_by_faculty.values()]
+        deadlines = [channel.core.deadline() for channel in self._channels]
         return min([self._maintenance_due_us, *filter(None, deadlines)])
 
     def on_turn(self, now: ClockReading) -> None:
-        for channel in self._channels_by_faculty.values():
+        for channel in self._channels:
             channel.execute(channel.core.tick(now))
             channel.flush()
         if now.boot_us >= self._maintenance_due_us:
@@ -150,25 +179,39 @@ class DirectClient:
         if isinstance(self.security, CurveSecurity) and self.security.refresh().must_reopen:
             self._disconnect(now)
             self._subscribe()
-        for faculty_id, channel in list(self._channels_by_faculty.items()):
+        for channel in self._channels.copy():
             if not channel.core.in_flight and now.boot_us > channel.used_us + IDLE_US:
-                self._channels_by_faculty.pop(faculty_id).close(now)
+                self._channels.remove(channel)
+                channel.close(now)
 
     def _start_requests(self, now: ClockReading) -> None:
         os.eventfd_read(self._wakeup_fd)
+        faculty_names = self.config.faculty_names()
         while self._inbox:
-            faculty_id, request, result = self._inbox.popleft()
-            if faculty_id not in self._channels_by_faculty:
-                self._channels_by_faculty[faculty_id] = _FacultyChannel(self, self._settings(faculty_id))
-            channel = self._channels_by_faculty[faculty_id]
+            submission = self._inbox.popleft()
+            channel = self._channel_for(submission)
             channel.used_us = now.boot_us
-            channel.execute(channel.core.on_request(result, request, now))
+            channel.execute(channel.core.on_submission(submission, faculty_names[submission.faculty_id], now))
 
-    def _settings(self, faculty_id: int) -> FacultySettings:
+    def _channel_for(self, submission: Submission) -> _Channel:
+        """Return the channel of a retry's earlier attempt, or else the first on which the transaction id is unused."""
+        free_channel = None
+        for channel in self._channels:
+            faculty_id = channel.core.faculty_using(submission.request.transaction_id)
+            if faculty_id == submission.faculty_id:
+                return channel
+            if faculty_id is None and free_channel is None:
+                free_channel = channel
+        if free_channel is None:
+            free_channel = _Channel(self, self._settings())
+            self._channels.append(free_channel)
+        return free_channel
+
+    def _settings(self) -> FacultySettings:
         config = self.config
         return FacultySettings(
-            faculty_id=faculty_id,
-            name=config.faculty_names()[faculty_id],
+            faculty_id=0,  # each request names its own faculty
+            name="",
             term=config.current_term,
             servers={server.name: server.requests for server in config.servers},
             retry_us=config.timing.retry_ms * 1_000,
@@ -196,12 +239,12 @@ class DirectClient:
             not self._heartbeat_positions or now.boot_us >= self._heartbeat_positions[-1][0] + MAINTENANCE_US
         ):
             self._heartbeat_positions.append((now.boot_us, heartbeat.seq))
-        for channel in self._channels_by_faculty.values():
+        for channel in self._channels:
             channel.execute(channel.core.on_heartbeat(heartbeat, now))
 
     def _disconnect(self, now: ClockReading) -> None:
-        while self._channels_by_faculty:
-            self._channels_by_faculty.popitem()[1].close(now)
+        while self._channels:
+            self._channels.pop().close(now)
         while self._heartbeat_sockets:
             self.close_socket(self._heartbeat_sockets.pop())
 
@@ -211,18 +254,14 @@ class DirectClient:
         socket.close()
 
 
-class _FacultyChannel(PersistentConnections):
-    """One faculty's core, and its connection to each server."""
+class _Channel(PersistentConnections):
+    """A core and its connection to each server."""
 
     def __init__(self, client: DirectClient, settings: FacultySettings) -> None:
         super().__init__()
-        self._client, self._faculty_id = client, settings.faculty_id
+        self._client = client
         self.used_us = 0
-        programs = _ConfiguredIds()
-        for faculty in client.config.faculties:
-            if faculty.id == settings.faculty_id:
-                programs.add_configured({key: name for key, name in faculty.programs.items() if isinstance(key, int)})
-        self.core = _DirectCore(settings, programs, lambda: str(uuid4()))
+        self.core = _DirectCore(client.config, settings)
         for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
             self.core.on_heartbeat(heartbeat, arrival)
         self._dealers: dict[str, Socket] = {}
@@ -246,16 +285,20 @@ class _FacultyChannel(PersistentConnections):
         client = self._client
         for effect in effects:
             match effect:
+                # The frequent effects come first, and are not destructured by the pattern, which is slow.
+                case RecordLatency():
+                    if effect.leg == "program":
+                        client.latencies.observe(effect.us)
+                        client.recent_latencies.observe(effect.us, effect.ended_us)
                 case SubmitToServer():
                     self.submit(*effect)
+                case AnswerProgram():
+                    submission, response = effect
+                    assert isinstance(submission, Submission)
+                    client.results[submission.faculty_id, response.status] += 1
+                    submission.on_result(response)
                 case AbandonTransaction(transaction_id):
                     self.abandon(transaction_id)
-                case AnswerProgram(Future() as result, response):
-                    client.results[self._faculty_id, response.status] += 1
-                    result.set_result(response)
-                case RecordLatency(leg="program"):
-                    client.latencies.observe(effect.us)
-                    client.recent_latencies.observe(effect.us, effect.ended_us)
 
     def close(self, now: ClockReading) -> None:
         self.execute(self.core.fail_in_flight(now))

@@ -40,6 +40,10 @@ class PersistentConnections(ABC):
         """Send a payload to a server. Return False if its socket is full."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
+        # After a failover, all transactions are submitted again, oldest first. An unsent one must not overtake them.
+        unsent = self._unsent_messages.get(transaction_id)
+        if unsent is not None and unsent[0] != server:
+            del self._unsent_messages[transaction_id]
         self._unsent_messages[transaction_id] = server, message
 
     def abandon(self, transaction_id: str) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from concurrent.futures import Future
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 
@@ -11,7 +11,7 @@ from nodes.config.cluster import ASYNC, FacultyConfig
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
 from nodes.rooms.clients.send_queue import SendQueue
-from nodes.rooms.direct_client import DirectClient
+from nodes.rooms.direct_client import DirectClient, Submission
 from nodes.rooms.wire.schema import ProgramRequest, Res
 
 
@@ -26,28 +26,30 @@ def send_in_order(
     `on_result` gets each faculty id and result, and returns whether to continue. Requests in flight are awaited,
     unless a signal raises KeyboardInterrupt.
     """
-    # The queue needs only the faculties' ids, and an added faculty has no configuration.
-    batch = [
-        RequestToSend(FacultyConfig(faculty_id, "", ASYNC, "", "", Path()), request) for faculty_id, request in requests
-    ]
+    # All faculties share one connection, so the queue may treat them as one. Only a worker pool reorders its requests.
+    any_faculty = FacultyConfig(0, "", ASYNC, "", "", Path())
+    batch = [RequestToSend(any_faculty, request) for _, request in requests]
     queue = SendQueue(batch, lambda _: at_once_max, keeps_order=lambda _: client.config.workers_for == "lbb")
-    in_flight: dict[Future[Res], int] = {}
-    finished: SimpleQueue[Future[Res]] = SimpleQueue()
+    finished: SimpleQueue[tuple[int, Res]] = SimpleQueue()
+
+    def put_result(position: int, result: Res) -> None:
+        finished.put((position, result))
+
+    in_flight = 0
     should_continue = True
     with defer_interrupts():
         while True:
-            for position in queue.take_sendable() if should_continue else ():
-                result = client.submit(*requests[position])
-                in_flight[result] = position
-                result.add_done_callback(finished.put)
+            if should_continue and (positions := queue.take_sendable()):
+                client.submit_all([Submission(*requests[each], partial(put_result, each)) for each in positions])
+                in_flight += len(positions)
             if not in_flight:
                 return
             with interruptible():
                 results = [finished.get()]
             while not finished.empty():
                 results.append(finished.get())
-            for result in sorted(results, key=in_flight.__getitem__):
-                position = in_flight.pop(result)
+            in_flight -= len(results)
+            for position, result in sorted(results):
                 queue.finish(position)
                 faculty_id, _ = requests[position]
-                should_continue &= on_result(faculty_id, result.result())
+                should_continue &= on_result(faculty_id, result)

@@ -20,7 +20,7 @@ from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.config.directory import config_in_force
-from ops.rooms.services.direct_requests import send_in_order  # its path in 0.3.0
+from ops.rooms.services.direct_requests import send_in_order  # type: ignore[import-untyped]
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.requirements import Requirements
 

@@ -67,6 +67,17 @@ def test_blocked_messages_are_sent_with_newer_ones_once_there_is_room() -> None:
     assert uplink.sent == [("b", ["t2"]), ("a", ["t1", "t3"])]
 
 
+def test_unsent_message_does_not_overtake_older_ones_after_a_failover() -> None:
+    uplink = FakePersistentConnections()
+    uplink.submit("t1", "a", reserve("t1"))
+    uplink.flush()
+    uplink.submit("t2", "a", reserve("t2"))
+    for transaction_id in ("t1", "t2"):
+        uplink.submit(transaction_id, "b", reserve(transaction_id))
+    uplink.flush()
+    assert uplink.sent == [("a", ["t1"]), ("b", ["t1", "t2"])]
+
+
 def test_connection_is_reused_after_a_reply_and_replaced_for_a_retry() -> None:
     uplink = FakePerRequestConnections()
     uplink.submit("t1", "a", reserve("t1"))

@@ -1,0 +1,56 @@
+"""The direct client sends all faculties' requests in order on one connection, without confusing their results."""
+
+from contextlib import closing
+from functools import partial
+from queue import SimpleQueue
+
+import pytest
+
+from nodes.rooms.direct_client import DirectClient, Submission
+from nodes.rooms.wire.schema import ProgramRequest
+from ops.services.imports.direct_requests import send_in_order
+from ops.services.server_requests import OPERATOR
+from tests.process.running_cluster import WITHIN_S
+
+
+@pytest.fixture
+def client(running):
+    with closing(DirectClient(running.config, OPERATOR)) as client:
+        yield client
+
+
+def test_overlapping_requests_of_several_faculties_are_in_flight_together_and_decided_in_order(client, term):
+    requests = [(1 + number % 2, ProgramRequest("Optics", 1, 0, term, f"{term}-{number}")) for number in range(60)]
+    receipts = {}
+
+    def on_result(_faculty_id, result):
+        assert result.status == "ACCEPTED"
+        receipts[result.transaction_id] = result.receipt
+        return True
+
+    send_in_order(client, requests, 20, on_result)
+    seqs = [receipts[request.transaction_id].seq for _, request in requests]
+    assert seqs == sorted(seqs)
+    batch_hashes = {receipt.hash for receipt in receipts.values()}
+    assert len(batch_hashes) < len(requests) / 2
+
+
+def test_two_faculties_that_use_one_id_get_their_own_results_also_on_a_retry(client, term):
+    def ask(*faculty_ids):
+        results = SimpleQueue()
+
+        def on_result(faculty_id, result):
+            results.put((faculty_id, result.classrooms))
+
+        # Each faculty asks for as many rooms as its id.
+        submissions = [
+            Submission(faculty_id, ProgramRequest("Optics", faculty_id, 0, term, term), partial(on_result, faculty_id))
+            for faculty_id in faculty_ids
+        ]
+        client.submit_all(submissions)
+        return dict(results.get(timeout=WITHIN_S) for _ in faculty_ids)
+
+    rooms = ask(1, 2)
+    assert (len(rooms[1]), len(rooms[2])) == (1, 2)
+    assert ask(2, 1) == rooms
+    assert client.results == {(1, "ACCEPTED"): 2, (2, "ACCEPTED"): 2}
