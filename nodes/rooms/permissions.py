@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import lru_cache
 from typing import Any, Final
 
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, principal
@@ -53,12 +52,7 @@ def with_operator_role(peer: Principal | None, request: Any) -> Any:
         role = OPERATOR_ACTOR if attribution is not None and attribution.via == COMMAND and not attribution.role else ""
     else:
         role = str(peer) if peer.kind == "operator" and isinstance(request, Reserve | Answer) else ""
-    return request._replace(attribution=_with_role(attribution, role)) if role else request
-
-
-@lru_cache(maxsize=64)  # all requests of an import have the same attribution
-def _with_role(attribution: Attribution | None, role: str) -> Attribution:
-    return (attribution or Attribution())._replace(role=role)
+    return request._replace(attribution=(attribution or Attribution())._replace(role=role)) if role else request
 
 
 def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: int | None) -> str | None:

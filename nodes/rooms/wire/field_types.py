@@ -129,7 +129,7 @@ def _check_attribution(attribution: Attribution, _fields: Mapping[str, Any]) -> 
 
 
 _CHANNEL: Final = validated_type("text", f"must be one of {', '.join(CHANNELS)}", lambda value: value in CHANNELS)
-_ATTRIBUTION_RECORD: Final = record_type(
+ATTRIBUTION: Final = record_type(
     declare_message(
         Attribution,
         None,
@@ -142,21 +142,7 @@ _ATTRIBUTION_RECORD: Final = record_type(
         Field("rol", "role", NAME, ""),
         rule=_check_attribution,
     )
-)
-
-
-def _read_attribution(value: Any) -> Any:
-    if type(value) is dict and len(value) <= len(Attribution._fields) and _are_texts(value.values()):
-        return _read_attribution_items(tuple(value.items()))
-    return _ATTRIBUTION_RECORD.read(value)
-
-
-@lru_cache(maxsize=64)  # all requests of an import have the same attribution
-def _read_attribution_items(items: tuple[tuple[str, str], ...]) -> Any:
-    return _ATTRIBUTION_RECORD.read(dict(items))
-
-
-ATTRIBUTION: Final = FieldType(_read_attribution, _ATTRIBUTION_RECORD.write, "map")
+)._replace(description="map")
 
 
 # --- The reason of a RES: English text, with an optional code (`motivo`) and values (`valores`)
