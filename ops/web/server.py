@@ -283,8 +283,8 @@ async def _lifespan(app: Starlette) -> AsyncIterator[None]:
 
 async def _serve_status(request: Request) -> Response:
     """Serve this process's status, in the format shared by all cluster processes."""
-    parts: Sequence[WebApp] = request.app.state.site.parts
-    read_seqs = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
+    site: SiteContext = request.app.state.site
+    read_seqs = {app.name: app.read_seq() for app in site.apps if app.read_seq is not None}
     return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read_seqs, "version": version()})
 
 
