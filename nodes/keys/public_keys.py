@@ -20,6 +20,7 @@ import secrets
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from datetime import datetime
+from functools import lru_cache
 from hashlib import sha256
 from pathlib import Path
 from shlex import quote
@@ -80,7 +81,7 @@ class PublicKeys(NamedTuple):
     @property
     def fingerprint(self) -> str:
         """The first 16 hexadecimal digits of the SHA-256 of the decoded CURVE key."""
-        return fingerprint_of(decode_z85(self.curve))
+        return _fingerprint_of_encoded(self.curve)
 
 
 class SecretKeys(NamedTuple):
@@ -104,6 +105,11 @@ class SecretKeys(NamedTuple):
 def fingerprint_of(curve: bytes) -> str:
     """Return the fingerprint of a decoded CURVE key: a short, human-readable identifier."""
     return sha256(curve).hexdigest()[:FINGERPRINT_CHARS]
+
+
+@lru_cache(maxsize=ALLOWED_FILES_MAX)  # decoding is slow, and loading the allow-list needs each fingerprint three times
+def _fingerprint_of_encoded(curve: bytes) -> str:
+    return fingerprint_of(decode_z85(curve))
 
 
 def new_keys(principal: Principal, created: str) -> SecretKeys:

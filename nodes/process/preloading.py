@@ -1,10 +1,23 @@
-"""Import modules without the cost of garbage collection."""
+"""Load modules and other permanent objects without the cost of garbage collection."""
 
 from __future__ import annotations
 
 import gc
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import import_module
 from types import ModuleType
+
+
+@contextmanager
+def freezing_new_objects() -> Iterator[None]:
+    """Suspend garbage collection in the block, and then exempt all existing objects from it."""
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def import_and_freeze(name: str) -> ModuleType:
@@ -12,9 +25,5 @@ def import_and_freeze(name: str) -> ModuleType:
 
     Imported objects are permanent, and scanning them takes a tenth of the time of an import.
     """
-    gc.disable()
-    try:
+    with freezing_new_objects():
         return import_module(name)
-    finally:
-        gc.freeze()
-        gc.enable()

@@ -19,7 +19,7 @@ from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import load_secret, secret_file_version
 from nodes.process.logs import logger
-from nodes.transport.zap_handler import zap_domain_of
+from nodes.transport.listener_names import zap_domain_of
 
 CURVE: Final = "curve"
 

@@ -38,14 +38,6 @@ Judge = Callable[[str, bytes, str, ClockReading], str | None]
 """Callback (listener name, peer key, address, time) that returns the User-Id, or None to refuse the peer."""
 
 
-def zap_domain_of(listener_name: str, local_principal: Principal) -> bytes:
-    """Return a listener's authentication (ZAP) domain.
-
-    It includes the principal, because one process can host several.
-    """
-    return f"{listener_name} {local_principal}".encode()
-
-
 class ZapHandler:
     """Answer ZAP authentication requests and enforce inbound limits for all listeners.
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
 from socket import create_connection
 from typing import Any
 from urllib.parse import urlsplit
@@ -63,6 +62,8 @@ def fetch_cluster_status(config: ClusterConfig) -> Plain:
 
 def fetch_statuses(config: ClusterConfig) -> dict[str, Plain | None]:
     """Query all processes concurrently and return each one's `/status` by process name."""
+    from concurrent.futures import ThreadPoolExecutor  # slow to import, and most commands query only one server
+
     names = urls_by_process_name(config, with_standby=True)
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
         return dict(zip(names, pool.map(fetch_status, names.values()), strict=True))

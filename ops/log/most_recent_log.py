@@ -15,6 +15,7 @@ from click.core import ParameterSource
 from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ClusterConfig, ConfigError
+from nodes.process.preloading import freezing_new_objects
 from ops.config.directory import config_in_force
 from ops.log.log_coverage import describe_backup_time, incomplete_log_warning, is_in_future
 from ops.log.log_point import LogPoint, TimePoint
@@ -175,7 +176,8 @@ def query_longest_log(
     """
 
     def read_log() -> _Result:
-        replay_committed_events(source.data_dir, projection, source.replicated_seq, at)
+        with freezing_new_objects():  # the read model lives as long as this process
+            replay_committed_events(source.data_dir, projection, source.replicated_seq, at)
         result = read(projection)
         if not quiet:
             with open_log_readonly(source.data_dir) as log:

@@ -8,8 +8,8 @@ from typing import Annotated, Any
 import msgspec
 from msgspec import Meta
 
+from ops.text.amendments import summarize_meetings
 from ops.text.dates import dates_in_words
-from ops.text.effects import summarize_meetings
 from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import get_translations
 from projections.rooms.domain.effects import BookingEffect, Meetings

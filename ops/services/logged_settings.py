@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig, LoggedSettings
@@ -12,17 +11,6 @@ from ops.cluster.status_polling import fetch_status
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command
 from ops.terminal.output import printable_text
-
-if TYPE_CHECKING:
-    from projections.rooms.history.store import RequestHistory
-
-
-def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
-    directory = history.directory
-    terms_with_rules = tuple(term for term in history.terms if history.rules(term) is not None)
-    return LoggedSettings(
-        directory.is_active, directory.current_term, dict(directory.faculties), directory.format_level, terms_with_rules
-    )
 
 
 def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
@@ -48,7 +36,9 @@ def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
     config = cluster.load_configuration()
     settings = fetch_logged_settings(config)
     if settings is None:
-        from ops.log.most_recent_log import query_longest_log  # slow to import, and rarely needed
+        # These are slow to import, and rarely needed.
+        from ops.log.logged_settings import logged_settings_from_history
+        from ops.log.most_recent_log import query_longest_log
         from projections.rooms.history.store import RequestHistory
 
         with suppress(CommandExit, LogError, OSError):

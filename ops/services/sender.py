@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.principals import Principal
 from nodes.transport.curve import CurveSecurity
-from ops.services.server_requests import OPERATOR
 from ops.terminal.account import invoking_user_name
 from projections.rooms.domain.attribution import Attribution
 
 if TYPE_CHECKING:
     from nodes.rooms.direct_client import DirectClient
+
+OPERATOR: Final = Principal("operator", "local")
+"""The default principal for commands run on this machine. `init` and `up` create its keys."""
 
 
 class Sender(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, TypeVar, cast, overload
+from typing import TypeVar, cast, overload
 from uuid import uuid4
 
 from nodes.config.cluster import ClusterConfig
@@ -31,15 +31,13 @@ from nodes.rooms.wire.schema import (
 )
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
+from ops.services.sender import OPERATOR as OPERATOR
 from ops.terminal.account import invoking_user_name
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, Answer, CorrectPlacements, Proposal, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import HOLD_MS_MAX
-
-OPERATOR: Final = Principal("operator", "local")
-"""The default principal for commands run on this machine. `init` and `up` create its keys."""
 
 _Message = TypeVar("_Message", bound=Request | ProgramRequest)
 

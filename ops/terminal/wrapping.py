@@ -18,6 +18,9 @@ _WORD_OR_COMMAND: Final = re.compile(r"\s*(?:`[^`]*`\S*|aulario .*|\S+)\s*")
 _LABEL: Final = re.compile(r" *(?:\S.{0,20}?  +(?=\S))?")
 """A line's indentation and its label, if it has one, as in `note     the text`."""
 
+_ONE_COLUMN: Final = frozenset(map(chr, (*range(0x20, 0x7F), *range(0xC0, 0x180), *range(0x2010, 0x2028))))
+"""Latin letters and common punctuation, which are measured without loading Rich's tables."""
+
 
 def terminal_width(*, err: bool = False) -> int | None:
     """Return the number of columns of stdout (with `err`, of stderr), or None if it is not a terminal."""
@@ -34,7 +37,7 @@ def terminal_width(*, err: bool = False) -> int | None:
 
 def display_width(text: str) -> int:
     """Return the number of terminal columns that text occupies. East Asian characters take two, and accents none."""
-    if text.isascii():
+    if text.isascii() or _ONE_COLUMN.issuperset(text):
         return len(text)
     from rich.cells import cell_len
 

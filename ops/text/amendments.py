@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from itertools import chain, groupby
 
-from ops.text.dates import date_in_words, date_range_in_words
+from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
 from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
@@ -78,6 +78,15 @@ def describe_times_by_pattern(dated_times: DatedTimes, translate: Translations) 
         for times, days in by_time.items()
         for group in _group_weekdays_by_date_range(days, dated_times.calendar)
     ]
+
+
+def summarize_meetings(dated_times: DatedTimes, translate: Translations) -> str:
+    """Describe meetings on one line."""
+    return (
+        "; ".join(describe_times_by_pattern(dated_times, translate))
+        if dated_times.hours
+        else dates_in_words(dated_times, translate)
+    )
 
 
 def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) -> list[list[date]]:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from ops.text.amendments import describe_times_by_pattern, detail_changes_in_words, enrollment_changes_in_words
-from ops.text.dates import date_in_words, dates_in_words
+from ops.text.dates import date_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
@@ -101,12 +101,3 @@ def _meetings_in_words(change: str, meetings: Iterable[Meetings], translate: Tra
             translate(f"effects.{change}", place=place, times=times)
             for times in describe_times_by_pattern(dated_times, translate)
         )
-
-
-def summarize_meetings(dated_times: DatedTimes, translate: Translations) -> str:
-    """Describe added or removed meetings on one line."""
-    return (
-        "; ".join(describe_times_by_pattern(dated_times, translate))
-        if dated_times.hours
-        else dates_in_words(dated_times, translate)
-    )

@@ -12,11 +12,12 @@ import tomllib
 from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
-from typing import Any, Final
-
-from markupsafe import Markup, escape
+from typing import TYPE_CHECKING, Any, Final
 
 from ops.terminal.time_zone import local_datetime
+
+if TYPE_CHECKING:
+    from markupsafe import Markup
 
 LANGUAGES: Final = ("es", "en")
 """Supported languages. The first is the default."""
@@ -94,6 +95,8 @@ class _LazyTables(Mapping[str, Any]):
 
 @cache
 def _template_to_html(pattern: str) -> Markup:
+    from markupsafe import Markup, escape  # only pages need it
+
     return Markup(_EMPHASIS.sub(r"<b>\1</b>", str(escape(pattern))))
 
 

@@ -4,8 +4,7 @@ Replies identify rooms by id rather than by catalog position, so they can be enc
 A command's `attribution` is logged with its events (`events.with_attribution`).
 """
 
-from __future__ import annotations
-
+# No postponed annotations here: NamedTuple would compile each one whenever a command starts.
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final, NamedTuple, TypeAlias
@@ -77,7 +76,7 @@ class DetailedReason(str):
     values: ReasonValues
 
     @classmethod
-    def of(cls, text: str, code: str, values: ReasonValues) -> DetailedReason:
+    def of(cls, text: str, code: str, values: ReasonValues) -> "DetailedReason":
         """Attach a code and values to `text`."""
         reason = cls(text)
         reason.code, reason.values = str(code), values
@@ -122,7 +121,7 @@ class Reserve(NamedTuple):
     by_name: bool = False
     over_capacity: bool = False
 
-    def is_same_request(self, other: Reserve | None) -> bool:
+    def is_same_request(self, other: "Reserve | None") -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
         if other is None or self[:_FIT_INDEX] != other[:_FIT_INDEX]:
             return False
@@ -130,7 +129,7 @@ class Reserve(NamedTuple):
             self.fit or ANY
         ) == _requirements_identity_as_sent(other.fit or ANY)
 
-    def differs_only_in_requirements(self, other: Reserve) -> bool:
+    def differs_only_in_requirements(self, other: "Reserve") -> bool:
         """Return whether `other` asks for the same numbers of rooms, for the same program and term."""
         return self[:_FIT_INDEX] == other[:_FIT_INDEX]
 
@@ -267,7 +266,7 @@ class PlacementChange(NamedTuple):
     hours: Hours = ()
     weeks: Weeks = 0
 
-    def as_simple_change(self) -> Change | PlacementChange:
+    def as_simple_change(self) -> "Change | PlacementChange":
         """Return the equivalent `Change` if there is one."""
         return self if self.hours or self.weeks or not self.room else Change(*self[:4])
 

@@ -4,8 +4,7 @@ Room requests (SOL), answers to proposals (ACK) and proposals (PROP) use `Reserv
 `projections.rooms.commands`. The wire fields of every message are declared in `nodes.rooms.wire.schema`.
 """
 
-from __future__ import annotations
-
+# No postponed annotations here: NamedTuple would compile each one whenever a command starts.
 from typing import Final, NamedTuple, TypeAlias
 
 from projections.rooms.commands import (

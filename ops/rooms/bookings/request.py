@@ -192,7 +192,7 @@ def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, res
     if response.status != ACCEPTED or not (requirements.weeks or requirements.schedule or requirements.first):
         return ""
     from ops.rooms.options.term_dates import read_calendar
-    from ops.text.effects import summarize_meetings
+    from ops.text.amendments import summarize_meetings
     from ops.text.translations import get_translations
 
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.

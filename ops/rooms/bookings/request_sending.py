@@ -13,7 +13,6 @@ from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.sockets import Context
 from ops.services.sender import can_bypass_faculties, open_operator_sender
-from ops.services.server_requests import request_rooms_as_operator, with_attribution
 from ops.services.submit import ask_faculty
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
@@ -43,11 +42,11 @@ class RequestSender:
         """Send a request, and return its result and the elapsed time in µs."""
         config, faculty_id = self._config, self._faculty_id
         if self._is_added_faculty:
-            return request_rooms_as_operator(config, faculty_id, request, sockets)
+            return self._send_as_operator(request, sockets)
         if needs_operator_key(config, request):
             if (refusal := self._refuse_similar_name(request)) is not None:
                 return refusal, 0
-            return request_rooms_as_operator(config, faculty_id, request, sockets)
+            return self._send_as_operator(request, sockets)
         start_s, endpoint = time.monotonic(), self._faculty.endpoint
         response, elapsed_us = ask_faculty(
             request, faculty_id, endpoint, config.timing.answer_ms, self._security, sockets
@@ -55,6 +54,8 @@ class RequestSender:
         # Any other failure came from a running faculty, or may have left the request with one.
         if response.code != NOT_REACHED or not can_bypass_faculties(config):
             return response, elapsed_us
+        from ops.services.server_requests import with_attribution
+
         with open_operator_sender(config) as sender, interruptible():
             assert sender.client is not None
             if not sender.client.wait_for_server():
@@ -67,6 +68,11 @@ class RequestSender:
                 return refusal, elapsed_us
             response = sender.client.submit(faculty_id, with_attribution(request, sender.person)).result()
             return response, int((time.monotonic() - start_s) * 1_000_000)
+
+    def _send_as_operator(self, request: ProgramRequest, sockets: Context) -> tuple[Res, int]:
+        from ops.services.server_requests import request_rooms_as_operator  # slow, and most requests do not need it
+
+        return request_rooms_as_operator(self._config, self._faculty_id, request, sockets)
 
     def _refuse_similar_name(self, request: ProgramRequest) -> Res | None:
         """Return the faculty's refusal if a new name resembles a configured one. The primary knows only used names."""

@@ -27,8 +27,8 @@ from ops.terminal.output import (
     printable_text,
 )
 from ops.terminal.wrapping import echo
+from ops.text.amendments import summarize_meetings
 from ops.text.dates import date_in_words
-from ops.text.effects import summarize_meetings
 from ops.text.today import closure_in_words, section_problem_in_words, term_position_in_words
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.dated_times import DatedTimes

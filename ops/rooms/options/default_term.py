@@ -10,7 +10,7 @@ import click
 from nodes.config.cluster import ClusterConfig
 from ops.config.directory import is_cluster_directory
 from ops.log.backup_directory import ROOMS, find_backup_of_log
-from ops.services.logged_settings import logged_settings_from_history
+from ops.log.logged_settings import logged_settings_from_history
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from projections.rooms.history.store import RequestHistory

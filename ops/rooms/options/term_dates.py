@@ -8,9 +8,9 @@ import click
 
 from es.name_validation import normalize_nfc
 from nodes.rooms.catalog_file import configured_calendars
+from ops.log.logged_settings import logged_settings_from_history
 from ops.log.most_recent_log import query_longest_log
 from ops.rooms.options.default_term import default_term, find_config_for_log, require_term
-from ops.services.logged_settings import logged_settings_from_history
 from ops.services.term_dates import find_term_calendar
 from ops.terminal.options import ClusterOptions
 from projections.rooms.domain.term_calendar import Break, InvalidDates, TermCalendar, parse_date

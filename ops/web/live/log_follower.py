@@ -23,9 +23,9 @@ from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.wire.messages import Receipt
 from ops.log.follow import CommittedEvent
+from ops.log.logged_settings import logged_settings_from_history
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import LogUpdate, stream_updates
-from ops.services.logged_settings import logged_settings_from_history
 from ops.terminal.exit_codes import CommandExit
 from ops.web.live.primary_link import PrimaryLink
 from projections.rooms.history.store import RequestHistory

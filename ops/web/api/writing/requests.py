@@ -20,7 +20,7 @@ from ops.services.server_requests import build_hold_request
 from ops.services.submit import ignored_requirements_warning
 from ops.services.term_dates import find_term_calendar
 from ops.terminal.time_zone import utc_datetime
-from ops.text.effects import summarize_meetings
+from ops.text.amendments import summarize_meetings
 from ops.text.translations import get_translations
 from ops.web.actions.commands import wait_for_request_number
 from ops.web.api.endpoints import Input, Name

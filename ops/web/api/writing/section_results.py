@@ -13,7 +13,7 @@ from msgspec import Meta
 from nodes.rooms.wire import messages
 from nodes.rooms.wire.schema import Res
 from ops.services.imports.import_results import ImportReport, RowKind
-from ops.text.effects import summarize_meetings
+from ops.text.amendments import summarize_meetings
 from ops.text.translations import get_translations
 from ops.web.api.writing.replies import Receipt, to_api_receipt
 from ops.web.api.writing.section_list_parser import ParsedList, Section

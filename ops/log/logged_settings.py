@@ -1,0 +1,14 @@
+"""Read from a log the settings that take precedence over `aulario.toml`."""
+
+from __future__ import annotations
+
+from nodes.config.cluster import LoggedSettings
+from projections.rooms.history.store import RequestHistory
+
+
+def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
+    directory = history.directory
+    terms_with_rules = tuple(term for term in history.terms if history.rules(term) is not None)
+    return LoggedSettings(
+        directory.is_active, directory.current_term, dict(directory.faculties), directory.format_level, terms_with_rules
+    )
