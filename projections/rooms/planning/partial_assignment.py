@@ -35,9 +35,10 @@ class Assignment:
 
     def free_rooms(self, section: int) -> int:
         """Return the section's candidates that are free. Its own room counts as occupied."""
-        problem, occupied = self.problem, 0
+        problem, occupied_by_slot = self.problem, self._occupied_rooms_by_slot
+        occupied = 0
         for slot in problem.slots[section]:
-            occupied |= self._occupied_rooms_by_slot[slot]
+            occupied |= occupied_by_slot[slot]
         free_rooms = problem.candidates[section] & ~occupied
         if free_rooms & problem.joined:
             free_rooms -= sum(
@@ -68,14 +69,39 @@ class Assignment:
         self.put(section, room)
         return evicted_sections
 
+    def replace(self, occupant: int, section: int) -> None:
+        """Give the room of `occupant` to an unassigned section that has no other blocker there.
+
+        This is a faster `displace`, which updates each bitmask once for both sections.
+        """
+        problem, rooms = self.problem, self.rooms
+        room = rooms[occupant]
+        self._undo_log += (occupant, room), (section, NO_ROOM)
+        rooms[occupant], rooms[section] = NO_ROOM, room
+        both_sections = 1 << occupant | 1 << section
+        self.unassigned ^= both_sections
+        for overlapping_room in problem.overlapping[room]:
+            self.users[overlapping_room] ^= both_sections
+        # Most sections follow a common grid. If both have the same slots, the room stays occupied as it is.
+        if problem.slots[occupant] != problem.slots[section]:
+            parts, occupied = problem.parts[room], self._occupied_rooms_by_slot
+            for slot in problem.slots[occupant]:
+                occupied[slot] ^= parts
+            for slot in problem.slots[section]:
+                occupied[slot] ^= parts
+
     def savepoint(self) -> int:
         """Return a value with which `rollback` restores the current rooms, until the next `commit`."""
         return len(self._undo_log)
 
     def rollback(self, savepoint: int = 0) -> None:
         """Undo the changes since a savepoint, by default since the last `commit`."""
-        while len(self._undo_log) > savepoint:
-            self._set(*self._undo_log.pop())
+        # A chain moves the same few sections many times. Reading the log backwards keeps the earliest room of each.
+        earlier_rooms = dict(reversed(self._undo_log[savepoint:]))
+        del self._undo_log[savepoint:]
+        for section, room in earlier_rooms.items():
+            if room != self.rooms[section]:
+                self._set(section, room)
 
     def commit(self) -> None:
         """Keep the changes made so far."""
@@ -89,6 +115,7 @@ class Assignment:
         self.commit()
 
     def _set(self, section: int, room: int) -> None:
+        # Bits are toggled, so several changes give the same result in any order, even if they conflict on the way.
         problem, occupied, bit = self.problem, self._occupied_rooms_by_slot, 1 << section
         for changed_room in (self.rooms[section], room):
             if changed_room == NO_ROOM:

@@ -2,12 +2,15 @@
 
 An unassigned section takes a room that few others occupy, and the evicted sections look for free rooms. Most steps
 only exchange one unassigned section for another; they are repeated until an evicted section finds a free room.
+
+A term of 1,400 sections takes a quarter of a million steps, so their code avoids repeated work and attribute lookups.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import cache
+from math import floor
 from random import Random
 from typing import Final
 
@@ -69,34 +72,29 @@ class Search:
 
         The sections in `excluded` are known to be hopeless, and are not tried.
         """
-        assignment = self._assignment
+        assignment, random = self._assignment, self._random
         stale_steps_max = min(STALE_STEPS_MIN + STALE_STEPS_PER_SECTION * self._placeable_count, STALE_STEPS_MAX)
+        excluded_count = excluded.bit_count()
         pending_sections = list(positions_in(assignment.unassigned & ~excluded))
         fewest_pending, best_rooms = len(pending_sections), list(assignment.rooms)
-        last_gain_step = next_check = self._step_count
-        while (
-            fewest_pending + excluded.bit_count() > fewest_unassigned
-            and self._step_count - last_gain_step < stale_steps_max
-        ):
+        next_check, last_step = self._step_count, self._step_count + stale_steps_max
+        while fewest_pending + excluded_count > fewest_unassigned and self._step_count < last_step:
             if self._step_count >= next_check:
                 next_check = self._step_count + _STEPS_PER_CHECK
-                if not self._should_continue(self._placeable_count - fewest_pending - excluded.bit_count()):
+                if not self._should_continue(self._placeable_count - fewest_pending - excluded_count):
                     break
-            index = int(self._random() * len(pending_sections))
+            index = floor(random() * len(pending_sections))
             dropped_sections = self._insert_and_reassign(pending_sections[index], self._required_sections)
             if dropped_sections is None or (
-                len(dropped_sections) > 1 and self._random() > SETBACK_CHANCE ** (len(dropped_sections) - 1)
+                len(dropped_sections) > 1 and random() > SETBACK_CHANCE ** (len(dropped_sections) - 1)
             ):
                 assignment.rollback()
                 continue
             assignment.commit()
             pending_sections[index : index + 1] = dropped_sections
             if len(pending_sections) < fewest_pending:
-                fewest_pending, best_rooms, last_gain_step = (
-                    len(pending_sections),
-                    list(assignment.rooms),
-                    self._step_count,
-                )
+                fewest_pending, best_rooms = len(pending_sections), list(assignment.rooms)
+                last_step = self._step_count + stale_steps_max
         assignment.restore(best_rooms)
 
     def assign_by_priority(self, order: Sequence[int]) -> None:
@@ -127,17 +125,12 @@ class Search:
 
         Return the other sections that lost their rooms, or None if a protected one did. The caller commits or undoes.
         """
-        assignment, pending_sections = self._assignment, [section]
+        random, pending_sections = self._random, [section]
         dropped_sections: list[int] = []
         for step in range(CHAIN_STEPS_MAX):
-            savepoint, index = assignment.savepoint(), int(self._random() * len(pending_sections))
-            evicted_sections = self._place_and_evict(pending_sections[index])
-            if (
-                step
-                and len(evicted_sections) > 1
-                and self._random() > CHAIN_SETBACK_CHANCE ** (len(evicted_sections) - 1)
-            ):
-                assignment.rollback(savepoint)
+            index = floor(random() * len(pending_sections))
+            evicted_sections = self._place_and_evict(pending_sections[index], may_reject=step > 0)
+            if evicted_sections is None:
                 continue
             del pending_sections[index]
             for other in evicted_sections:
@@ -146,29 +139,50 @@ class Search:
                 return dropped_sections
         return None
 
-    def _place_and_evict(self, section: int) -> list[int]:
-        """Give a section a free or little used room, and return the evicted sections that find no free room."""
-        assignment, evicted_sections = self._assignment, []
+    def _place_and_evict(self, section: int, *, may_reject: bool) -> Sequence[int] | None:
+        """Give a section a free or little used room, and return the evicted sections that find no free room.
+
+        With `may_reject`, a step that leaves several sections without a room is usually undone, and None is returned.
+        """
+        assignment = self._assignment
         self._step_count += 1
-        free_rooms = assignment.free_rooms(section)
-        for other in assignment.displace(
-            section, lowest_set_bit(free_rooms) if free_rooms else self._least_contested_room(section)
-        ):
+        if free_rooms := assignment.free_rooms(section):
+            assignment.put(section, lowest_set_bit(free_rooms))
+            return ()
+
+        room, only_blocker = self._least_contested_room(section)
+        # Nearly all steps evict one section from this very room, rather than from a room that shares space with it.
+        # Such a step is never rejected, so it needs no savepoint.
+        if only_blocker is not None and assignment.rooms[only_blocker] == room:
+            assignment.replace(only_blocker, section)
+            if free_rooms := assignment.free_rooms(only_blocker):
+                assignment.put(only_blocker, lowest_set_bit(free_rooms))
+                return ()
+            return (only_blocker,)
+
+        savepoint, evicted_sections = assignment.savepoint(), []
+        for other in assignment.displace(section, room):
             if free_rooms := assignment.free_rooms(other):
                 assignment.put(other, lowest_set_bit(free_rooms))
             else:
                 evicted_sections.append(other)
+        setback = len(evicted_sections) - 1
+        if may_reject and setback > 0 and self._random() > CHAIN_SETBACK_CHANCE**setback:
+            assignment.rollback(savepoint)
+            return None
         return evicted_sections
 
-    def _least_contested_room(self, section: int) -> int:
-        assignment = self._assignment
+    def _least_contested_room(self, section: int) -> tuple[int, int | None]:
+        """Return the sampled room with the fewest blockers, and its blocker if it has only one."""
+        assignment, random = self._assignment, self._random
         rooms = self._cached_room_positions(assignment.problem.candidates[section])
         best_room, fewest_blockers = NO_ROOM, len(assignment.rooms)
         for _ in range(ROOMS_SAMPLED):
-            room = rooms[int(self._random() * len(rooms))]
-            count = assignment.blockers(section, room).bit_count()
+            room = rooms[floor(random() * len(rooms))]
+            blockers = assignment.blockers(section, room)
+            count = blockers.bit_count()
             if count == 1:
-                return room
+                return room, blockers.bit_length() - 1
             if count < fewest_blockers:
                 best_room, fewest_blockers = room, count
-        return best_room
+        return best_room, None
