@@ -112,6 +112,7 @@ class RowTimesParser:
         self._time_parser = MeetingTimeParser(texts, self._column_titles)
         self._parse_times = cache(self._time_parser.read)
         self.has_hours = any(map(mentions_time, texts))
+        self.has_built_in_days = self._time_parser.has_built_in_days
 
     @property
     def has_dates(self) -> bool:

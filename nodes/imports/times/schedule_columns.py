@@ -268,7 +268,9 @@ def unused_days(table: DetectedTable, times_parser: RowTimesParser) -> Sequence[
         # Single letters are more often codes for something else, such as `M` for the main campus.
         names_days = any(field_for_title(word, SECTIONS) == DAYS for word in words)
         looks_like_days = sum(len(cell) > 1 for cell in cells) > 1 and len(cells) > 2
-        if not (names_days or looks_like_days) or not are_weekday_cells(cells):
+        # Further days would be in the language of the file's own. Codes such as `LEC` need not load all languages.
+        built_in_only = times_parser.has_built_in_days and not names_days
+        if not (names_days or looks_like_days) or not are_weekday_cells(cells, built_in_only=built_in_only):
             continue
         parser, rows = MeetingTimeParser([f"{cell} 8-9" for cell in cells]), []
         for row in table.rows_with(index, cells):

@@ -74,12 +74,12 @@ def are_weekday_initials(letters: str) -> bool:
     return len(letters) > FRIDAY and any(week.startswith(fold_for_search(letters)) for week in _WEEKS)
 
 
-def are_weekday_cells(cells: Sequence[str]) -> bool:
+def are_weekday_cells(cells: Sequence[str], *, built_in_only: bool = False) -> bool:
     """Return whether every cell contains weekdays and no times."""
     texts = list(map(_normalize, cells))
     if any(re.search(r"\d", text) for text in texts):
         return False
-    parser = WeekdayParser([[text] for text in texts], list(BUILT_IN_DAYS))
+    parser = WeekdayParser([[text] for text in texts], list(BUILT_IN_DAYS), built_in_only=built_in_only)
     try:
         return all(map(parser.read, texts))
     except TimeParseError:
@@ -104,6 +104,7 @@ class MeetingTimeParser:
         else:
             doubtful = {word.lower() for cell in cells for word in _TWO_LETTERS.findall(cell)}
             self._weekday_parser = WeekdayParser(days, languages_of_titles(titles), doubtful)
+        self.has_built_in_days = self._weekday_parser.has_built_in_days
         ranges = [meeting for text in texts for meeting in _RANGE.finditer(text)]
         lacks_pm = any(_may_lack_pm(meeting, EARLIEST) for meeting in ranges)
         has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))

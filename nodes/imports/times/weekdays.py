@@ -106,16 +106,25 @@ class _LanguageMatch(NamedTuple):
 
 
 class WeekdayParser:
-    """Parse the weekdays in one column, using all of its cells to choose the language."""
+    """Parse the weekdays in one column, using all of its cells to choose the language.
+
+    `has_built_in_days` is true if the column has days, and a built-in language was enough to read them.
+    """
 
     def __init__(
-        self, cells: Iterable[Sequence[str]], preferred: Sequence[str] = (), doubtful: Collection[str] = ()
+        self,
+        cells: Iterable[Sequence[str]],
+        preferred: Sequence[str] = (),
+        doubtful: Collection[str] = (),
+        *,
+        built_in_only: bool = False,
     ) -> None:
         """Choose the language of a column.
 
         cells: For each cell, the folded texts that precede its times.
         preferred: The languages that win, in this order, if several know all words.
         doubtful: Words that look more like abbreviations than like letter codes, such as `Tr` as opposed to `TR`.
+        built_in_only: Do not try the other languages, which are slow to load.
         """
         self._cells = list(cells)
         self._preferred_languages, self._doubtful_codes = preferred, doubtful
@@ -127,13 +136,15 @@ class WeekdayParser:
         language_match = self._preferred_match(
             [self._match_language(language, self._word_counts) for language in BUILT_IN.values()]
         )
+        self.has_built_in_days = False
         if (
             language_match is not None
             and len(language_match.meanings) == len(self._word_counts)
-            and not language_match.abbreviations
+            and (built_in_only or not language_match.abbreviations)
         ):
             self._days_by_word.update(language_match.meanings)
-        elif self._word_counts:
+            self.has_built_in_days = True
+        elif self._word_counts and not built_in_only:
             self._two_word_names = {phrase for language in load_all_languages() for phrase in language.days.phrases}
             self._word_counts = self._count_words()
             self._choose_languages()

@@ -7,6 +7,7 @@ import pytest
 from nodes.imports.advice import suggest_columns
 from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
 from nodes.imports.requests import read_requests
+from nodes.imports.times.calendar_names import load_all_languages
 from ops.rooms.options.import_files import read_import_file
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from tests.unit.imports.files import workbook
@@ -103,6 +104,22 @@ def test_times_without_a_course_get_a_warning():
 def test_unused_days_get_a_warning_with_the_rows_that_lack_them():
     imported = read("Course,Days,Time,Other days\nArt,MW,8-9,F\nLaw,TR,8-9,R\nZoo,F,8-9,\n")
     assert warnings(imported) == [("unused_days", "Other days", "F", 2)]
+
+
+@pytest.mark.parametrize("days", [("Mon", "Tue", "Wedn", "Fri"), ("poniedziałek", "wtorek", "środa", "piątek")])
+def test_unused_days_under_an_unknown_title_are_read_in_the_language_of_the_file(days):
+    monday, tuesday, wednesday, friday = days
+    imported = read(
+        f"Course,Days,Time,Extra\nArt,{monday},8-9,{wednesday}\nLaw,{tuesday},8-9,{tuesday}\nZoo,{friday},8-9,{friday}\n"
+    )
+    assert warnings(imported) == [("unused_days", "Extra", wednesday, 2)]
+
+
+def test_unused_codes_in_an_english_file_do_not_load_all_languages():
+    before = load_all_languages.cache_info()
+    imported = read("Course,Days,Time,Extra\nArt,MW,8-9,LEC\nLaw,TR,8-9,SEM\nZoo,F,8-9,DIS\n")
+    assert (len(imported.requests), warnings(imported)) == (3, [])
+    assert load_all_languages.cache_info() == before
 
 
 @pytest.mark.parametrize(
