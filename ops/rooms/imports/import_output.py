@@ -60,8 +60,13 @@ class ProgressLine:
     def __init__(self) -> None:
         self._is_terminal, self._last_shown_s = sys.stderr.isatty(), 0.0
 
+    @property
+    def is_due(self) -> bool:
+        """Whether `show` would write its text now."""
+        return self._is_terminal and time.monotonic() >= self._last_shown_s + PROGRESS_INTERVAL_S
+
     def show(self, text: str) -> None:
-        if self._is_terminal and time.monotonic() >= self._last_shown_s + PROGRESS_INTERVAL_S:
+        if self.is_due:
             self._last_shown_s = time.monotonic()
             click.echo(f"\r{text[: get_terminal_size().columns - 1]}\x1b[K", err=True, nl=False)
 

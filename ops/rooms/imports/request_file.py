@@ -265,7 +265,8 @@ class _Terminal:
         target, line = self.target, ProgressLine()
 
         def show_progress(phase: Phase, assigned_count: int) -> None:
-            line.show(_SAY(f"plan.phases.{phase}", count=assigned_count))
+            if line.is_due:  # the planner reports thousands of times
+                line.show(_SAY(f"plan.phases.{phase}", count=assigned_count))
 
         def preview_on_state(state: Fold) -> ListPreview:
             with line.erase_on_exit():
