@@ -21,6 +21,7 @@ import click
 from nodes.imports.requests import read_requests
 from nodes.rooms.catalog_file import load_catalog
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.limits import BUILDINGS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, slots
 from projections.rooms.planning.planner import Plan, Section, plan_rooms
 from projections.rooms.planning.term_rooms import TermRooms
@@ -161,8 +162,10 @@ def _cost(directory: Path, name: str, copies: int) -> str:
     Any section may use the rooms of any copy.
     """
     catalog, sections = _read(directory, name)
+    # Copies share buildings if a catalog could not hold them all.
+    building_copies = BUILDINGS_MAX // len({room.building for room in catalog.rooms})
     rooms = [
-        room._replace(id=f"{room.id}/{copy}", building=f"{room.building}/{copy}")
+        room._replace(id=f"{room.id}/{copy}", building=f"{room.building}/{copy % building_copies}")
         for copy in range(copies)
         for room in catalog.rooms
     ]
