@@ -1,4 +1,7 @@
-"""Certificates for tests of HTTPS, issued by one throwaway authority."""
+"""Certificates for tests of HTTPS, issued by one throwaway authority.
+
+Since Python 3.13, the default context requires key identifiers, and an authority's key usage and critical constraints.
+"""
 
 import ssl
 from datetime import UTC, datetime, timedelta
@@ -11,6 +14,17 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 _AUTHORITY_KEY = ec.generate_private_key(ec.SECP256R1())
 _AUTHORITY_NAME = x509.Name.from_rfc4514_string("CN=Test authority")
+_AUTHORITY_USAGE = x509.KeyUsage(
+    digital_signature=False,
+    content_commitment=False,
+    key_encipherment=False,
+    data_encipherment=False,
+    key_agreement=False,
+    key_cert_sign=True,
+    crl_sign=False,
+    encipher_only=False,
+    decipher_only=False,
+)
 
 
 def _sign(subject, key, days, extensions):
@@ -18,12 +32,18 @@ def _sign(subject, key, days, extensions):
     builder = x509.CertificateBuilder(
         _AUTHORITY_NAME, subject, key.public_key(), x509.random_serial_number(), expires - timedelta(days=365), expires
     )
-    for extension in extensions:
-        builder = builder.add_extension(extension, critical=False)
+    key_identifiers = [
+        x509.SubjectKeyIdentifier.from_public_key(key.public_key()),
+        x509.AuthorityKeyIdentifier.from_issuer_public_key(_AUTHORITY_KEY.public_key()),
+    ]
+    for extension in (*extensions, *key_identifiers):
+        builder = builder.add_extension(extension, critical=isinstance(extension, x509.BasicConstraints))
     return builder.sign(_AUTHORITY_KEY, hashes.SHA256())
 
 
-AUTHORITY = _sign(_AUTHORITY_NAME, _AUTHORITY_KEY, 300, [x509.BasicConstraints(ca=True, path_length=None)])
+AUTHORITY = _sign(
+    _AUTHORITY_NAME, _AUTHORITY_KEY, 300, [x509.BasicConstraints(ca=True, path_length=None), _AUTHORITY_USAGE]
+)
 
 
 def write_certificate(directory, *hosts, days=90, encryption=None):
