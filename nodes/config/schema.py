@@ -368,13 +368,13 @@ TIMING: Mapping[str, ConfigKey] = {
         _format_choices(PROFILES),
         "the preset that supplies the other values; `slow` is for machines that pause",
     ),
-    "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages) to the other servers"),
+    "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages); doubled while idle"),
     "lease_ms": _duration_key("how long a primary serves reads after a beacon that all in-sync servers acknowledged"),
     "stall_ms": _duration_key("if one disk write takes longer, the server goes silent so that another can take over"),
     "shrink_ms": _duration_key("how long a primary waits for a backup's acknowledgement before continuing without it"),
     "grace_ms": _duration_key("how long the primary must be silent before a backup may take over"),
     "hb_interval_ms": _duration_key(
-        "interval between the primary's heartbeats to the faculties; other servers send fewer"
+        "interval between the primary's heartbeats to the faculties; backups and an idle primary send fewer"
     ),
     "hb_liveness": ConfigKey(
         _check_integer, f"1 to {MILLISECONDS_MAX}", "number of missed heartbeats before a faculty tries another server"

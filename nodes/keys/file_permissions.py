@@ -59,13 +59,18 @@ def check_directory_trusted(directory: Path, owners: Collection[int]) -> None:
     with suppress(FileNotFoundError):
         check_not_writable_by_others(directory / ALLOWED, (directory / ALLOWED).stat(), owners)
     absolute_path = directory.absolute()
-    for parent in dict.fromkeys((*absolute_path.parents, *absolute_path.resolve().parents)):
+    for parent in _all_parents(absolute_path, os.path.realpath(absolute_path)):
         status = parent.stat()
         if _others_can_rename(status):
             raise KeysUntrusted(
                 f"{parent} is writable by other users, who could replace {directory}; "
                 f"run `chmod go-w {quote(str(parent))}`"
             )
+
+
+@lru_cache(maxsize=16)  # every process checks its key directory about once a second
+def _all_parents(path: Path, real_path: str) -> tuple[Path, ...]:
+    return tuple(dict.fromkeys((*path.parents, *Path(real_path).parents)))
 
 
 def _others_can_rename(status: os.stat_result) -> bool:

@@ -116,8 +116,14 @@ def secret_file_version(directory: Path, principal: Principal) -> State:
 
     Which of the two files is in effect also depends on the allow-list.
     """
+    current, staged = _current_and_staged_paths(directory, principal)
+    return _file_version(current), _file_version(staged)
+
+
+@lru_cache(maxsize=256)  # every process checks its files several times a second
+def _current_and_staged_paths(directory: Path, principal: Principal) -> tuple[Path, Path]:
     path = secret_path(directory, principal)
-    return _file_version(path), _file_version(_staged_path(path))
+    return path, _staged_path(path)
 
 
 def has_secret(directory: Path, principal: Principal) -> bool:

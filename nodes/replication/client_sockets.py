@@ -48,7 +48,9 @@ class ClientSockets:
         context, server, security = self._context, self._server_config, self._authenticator.security
         open_listener = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
         self._heartbeat_listener = open_listener(
-            authorization.HEARTBEATS, sockets.bind_heartbeat_publisher(context, server.heartbeats, security)
+            authorization.HEARTBEATS,
+            sockets.bind_heartbeat_publisher(context, server.heartbeats, security),
+            on_subscribed=self._heartbeat_schedule.hasten,  # a new client sends nothing before its first heartbeat
         )
         self._listeners.append(self._heartbeat_listener)
         requests = sockets.bind_request_router(context, server.requests, security)

@@ -14,7 +14,7 @@ ALIVE_US: Final = 1_000_000
 
 
 class HeartbeatSchedule:
-    """Produce a server's heartbeats: every `interval_us` while it is active, otherwise every `passive_us`.
+    """Produce a server's heartbeats: every `interval_us` while it is a busy primary, otherwise every `passive_us`.
 
     `requests` is the endpoint of its ROUTER socket. `is_central` is true for the node configured as the central server.
     """
@@ -43,18 +43,24 @@ class HeartbeatSchedule:
         """Make the next heartbeat due immediately, for example after a role change."""
         self.next_us = 0
 
+    def hasten(self, now: ClockReading) -> None:
+        """Bring the next heartbeat of a primary forward to its usual interval, in case it was idle."""
+        if self._replica.active:
+            self.next_us = min(self.next_us, now.next_multiple_us(self._interval_us))
+
     def due_heartbeats(self, now: ClockReading) -> list[bytes]:
         """Return the encoded heartbeats that are due now."""
         if now.boot_us < self.next_us:
             return []
         replica = self._replica
-        self.next_us = now.next_multiple_us(self._interval_us if replica.active else self._passive_interval_us)
+        is_busy = replica.active and replica.leading is not None and not replica.leading.is_idle
+        self.next_us = now.next_multiple_us(self._interval_us if is_busy else self._passive_interval_us)
         if replica.active and not replica.may_send_heartbeats(now):
             return []  # R9: while its disk hangs, an active server must appear dead
         heartbeat = self._build_heartbeat(now)
         frames = [encode_node_heartbeat(heartbeat)]
         if heartbeat.active and now.boot_us >= self._next_legacy_heartbeat_us:
-            self._next_legacy_heartbeat_us = now.boot_us + ALIVE_US
+            self._next_legacy_heartbeat_us = now.next_multiple_us(ALIVE_US)
             frames.append(encode_legacy_heartbeat(heartbeat, is_central=self._is_central))
         return frames
 

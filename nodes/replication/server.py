@@ -74,7 +74,7 @@ DOORS: Final = (
 )
 
 PASSIVE_INTERVAL_MAX_US: Final = 400_000
-"""Limit on the interval between a backup's heartbeats, because it reloads keys and reconnects with each."""
+"""Limit on the interval between the heartbeats of a backup or an idle primary, which reloads keys with each."""
 
 
 class Server:
@@ -234,6 +234,7 @@ class Server:
             match effect:
                 case PersistWrite():
                     self._log_writer.submit(effect)
+                    self._heartbeat_schedule.hasten(now)
                 case PublishFrame():
                     self._peer_links.publish(effect)
                 case SendAnswers():

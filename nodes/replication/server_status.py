@@ -33,6 +33,7 @@ class ServerStatus:
         links: PeerLinks | None = None,
     ) -> None:
         self._config = config
+        self._configuration_digests = server_digests(config)
         self._server_config = server
         self._replica = replica
         self._checkpoint_issuer = checkpoints
@@ -72,7 +73,7 @@ class ServerStatus:
             "signed": self._checkpoint_issuer.signed_seq,
             "state_digest": self._digest_manager.status,
             "recent_epochs": self.recent_epochs.status,
-            "configuration_digests": server_digests(self._config),
+            "configuration_digests": self._configuration_digests,
             "key_digests": self._authenticator.key_digests,
             "allowed_keys": self._authenticator.allowed_process_keys,
             "disk": disk_status(server.data),

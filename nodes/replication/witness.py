@@ -41,6 +41,9 @@ from nodes.transport.reopen_on_key_change import reopen
 
 SHELL_WHYS: Final = ("malformed", PEER_GONE)
 
+KEY_CHECK_SLACK_US: Final = 100_000
+"""How long a due check of the keys waits for a server's heartbeat to wake the witness, which saves a wake-up."""
+
 MISSING: Final = (
     "{} is missing: run `aulario witness --rebuild` to rebuild it from the servers, or `aulario init` for a new "
     "cluster; if the servers are on other machines, run `aulario replace-machine witness` on one of them"
@@ -73,8 +76,8 @@ class WitnessProcess(Collector):
         self._open()
 
     def deadline(self) -> int | None:
-        """Return the time of the next check for changed keys, the witness's only timer."""
-        return self._authenticator.deadline()
+        """Return the latest time for the next check for changed keys, the witness's only timer."""
+        return self._authenticator.deadline() + KEY_CHECK_SLACK_US
 
     def on_turn(self, now: ClockReading) -> None:
         """Reopen the socket if the keys have changed."""

@@ -75,7 +75,8 @@ class Listener:
     """A listening socket with authentication, session tracking and connection limits.
 
     `name` is the listener's name in nodes.transport.authorization. `on_ready` is called when messages can be read. Omit
-    it for a publishing socket, which receives only subscriptions; the listener reads those itself.
+    it for a publishing socket, which receives only subscriptions; the listener reads those itself, and calls
+    `on_subscribed`.
     """
 
     def __init__(
@@ -86,6 +87,7 @@ class Listener:
         loop: PollRegistry,
         context: Context,
         on_ready: Callable[[ClockReading], None] | None = None,
+        on_subscribed: Callable[[ClockReading], None] | None = None,
     ) -> None:
         self.name = name
         self.socket = socket
@@ -100,7 +102,8 @@ class Listener:
         self._route_by_fd: dict[int, bytes] = {}
         self._limiter = ConnectionLimiter(authenticator.limits_of(name))
         self._monitor = ListenerMonitor(context, socket, self._limiter, self._refuse_peer, self._on_connection_closed)
-        self._on_ready = on_ready or self._on_subscribed
+        self._on_ready = on_ready or self._read_subscriptions
+        self._on_subscribed = on_subscribed
         self._paused_until_us: int | None = None
         loop.register(socket, self._on_ready)
         loop.register(self._monitor.events, self._monitor.on_ready)
@@ -168,8 +171,10 @@ class Listener:
             self._is_discarding_frames = self.socket.recv(zmq.NOBLOCK, copy=False).more
         return self._is_discarding_frames
 
-    def _on_subscribed(self, now: ClockReading) -> None:
+    def _read_subscriptions(self, now: ClockReading) -> None:
         """Read subscriptions to learn each connection's key. libzmq itself applies the subscriptions."""
+        if self._on_subscribed is not None:
+            self._on_subscribed(now)
         for _ in range(DRAIN_MESSAGES_MAX):
             try:
                 subscription = self.socket.recv(zmq.NOBLOCK, copy=False)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import select
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -43,6 +44,8 @@ def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Itera
     notices: list[str] = []
     notices_sent = 0
     due_s = time.monotonic()
+    poller = select.poll()  # `Connection.poll` would build a selector for each call
+    poller.register(wakeups.fileno(), select.POLLIN)
     with closing(LogTailer(data_dir, notices.append, after=after)) as log:
         while True:
             chunk: list[bytes] = []
@@ -59,7 +62,7 @@ def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Itera
                     tuple(chunk), log.commit_seq(), reaches_end=True, error=notices[-1] if notices else None
                 )
             timeout_s = POLL_S
-            while wakeups.poll(timeout_s):
+            while poller.poll(1_000 * timeout_s):
                 try:
                     log.known_committed = wakeups.recv()
                 except EOFError:  # the parent has exited

@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from types import FrameType
 
 import click
 import uvicorn
@@ -64,6 +65,7 @@ class _WebServer(uvicorn.Server):
         self._https = https
         self._mail = mail
         self._mail_task: asyncio.Task[None] | None = None
+        self._wake_main_loop: Callable[[], object] | None = None
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup(sockets)
@@ -80,6 +82,21 @@ class _WebServer(uvicorn.Server):
             backlog=self.config.backlog,
         )
         self.servers.append(server)
+
+    async def main_loop(self) -> None:
+        """Wait for the signal to exit. uvicorn's own loop would poll for it ten times a second."""
+        loop, was_signalled = asyncio.get_running_loop(), asyncio.Event()
+        self._wake_main_loop = partial(loop.call_soon_threadsafe, was_signalled.set)
+        while not await self.on_tick(0):  # this also updates the Date header
+            with suppress(TimeoutError):
+                async with asyncio.timeout(1):
+                    await was_signalled.wait()
+        self._wake_main_loop = None
+
+    def handle_exit(self, sig: int, frame: FrameType | None) -> None:
+        super().handle_exit(sig, frame)
+        if self._wake_main_loop is not None:
+            self._wake_main_loop()
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         self._live_update_hub.close()

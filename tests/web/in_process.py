@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import gc
 import os
+import signal
 import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future
@@ -232,7 +233,7 @@ def web_server(directory: Path, config: ClusterConfig, interface: WebInterfaceCo
 
     class StoppableServer(web._WebServer):
         async def main_loop(self) -> None:
-            started.set_result(lambda: setattr(self, "should_exit", True))
+            started.set_result(lambda: self.handle_exit(signal.SIGTERM, None))
             await super().main_loop()
 
     own_config = replace(config)  # it adopts the log's settings, which the servers must not learn from it

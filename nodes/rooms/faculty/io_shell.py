@@ -53,7 +53,7 @@ from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
 from nodes.transport.reopen_on_key_change import reopen
-from nodes.transport.sockets import Context, Socket
+from nodes.transport.sockets import Context
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.history.latency import MeasuredResult
 
@@ -69,9 +69,8 @@ REST_US: Final = 4_000
 LOOK_US: Final = 250_000
 """Interval of connection and key maintenance. It is aligned, so all faculties of a process wake up together."""
 
-READS_PER_SILENCE: Final = 4
-"""How often an idle faculty polls for heartbeats within the heartbeat timeout; it polls at least every LOOK_US. It
-notices a new primary slightly later, but always before it sends a request."""
+EARLY_MAINTENANCE_US: Final = 100_000
+"""An idle faculty that a backup's heartbeat wakes does its maintenance up to this much early, to save a wake-up."""
 
 READ_MESSAGES_MAX: Final = 32
 """Messages read from programs per loop iteration."""
@@ -139,9 +138,8 @@ class FacultyShell:
         self.calls = Reconnector(loop, context)
         self.endpoint = faculty.endpoint
         self._next_maintenance_us = self._core_due_us = 0
-        silence_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
-        self._idle_poll_interval_us = min(silence_us // READS_PER_SILENCE, LOOK_US)
-        self._next_idle_poll_us: int | None = None
+        self._unwatched_server: str | None = None
+        """The primary, while this faculty is idle. Its heartbeats are then read whenever the faculty wakes anyway."""
         self._received_request = False
         self._is_listening = self._is_connected = False
         self._listen()
@@ -201,15 +199,12 @@ class FacultyShell:
         core_us = self.core.deadline()
         self._core_due_us = self._next_maintenance_us if core_us is None else core_us
         next_turn_us = self._program_queues.queues.next_turn_us
-        other_deadlines_us = (due_us for due_us in (next_turn_us, self._next_idle_poll_us) if due_us is not None)
-        return min(self._core_due_us, self._next_maintenance_us, *other_deadlines_us)
+        due_us = min(self._core_due_us, self._next_maintenance_us)
+        return due_us if next_turn_us is None else min(due_us, next_turn_us)
 
     def on_turn(self, now: ClockReading) -> None:
-        if self._next_idle_poll_us is not None and now.boot_us >= self._next_idle_poll_us:
-            self._read_heartbeats(now)
-            self._next_idle_poll_us = (
-                now.boot_us + self._idle_poll_interval_us - now.boot_us % self._idle_poll_interval_us
-            )
+        if self._unwatched_server is not None:
+            self._on_heartbeats(self._unwatched_server, now)
         if self._program_queues.queues.next_turn_us is not None:
             self._execute_effects(self._program_queues.forward_queued(now))
         if now.boot_us >= self._core_due_us:
@@ -219,17 +214,21 @@ class FacultyShell:
             self._send_replies()
         if self._latency_samples:
             self._flush_timings()
-        if now.boot_us >= self._next_maintenance_us:
+        if self._unwatched_server not in (None, self.core.active_server):
+            self._watch_heartbeats()
+        early_us = 0 if self._unwatched_server is None else EARLY_MAINTENANCE_US
+        if now.boot_us >= self._next_maintenance_us - early_us:
             self._maintain_connections(now)
 
     def _maintain_connections(self, now: ClockReading) -> None:
-        self._next_maintenance_us = now.boot_us + LOOK_US - now.boot_us % LOOK_US
+        is_early = now.boot_us < self._next_maintenance_us
+        self._next_maintenance_us = now.boot_us + LOOK_US if is_early else now.next_multiple_us(LOOK_US)
         self._listener.tick(now)
-        # An idle faculty reads heartbeats periodically instead of waking up for each one.
-        if self.is_idle and not self._received_request and self._next_idle_poll_us is None:
-            self._next_idle_poll_us = now.boot_us
-            for heartbeat_socket in self._heartbeat_sockets.values():
-                self.loop.unregister(heartbeat_socket)
+        # The backups' heartbeats are rare and announce a new primary, so even an idle faculty wakes up for them.
+        primary = self.core.active_server
+        if self.is_idle and not self._received_request and self._unwatched_server is None and primary is not None:
+            self._unwatched_server = primary
+            self.loop.unregister(self._heartbeat_sockets[primary])
         self._received_request = False
         self._unreachable_servers.check(
             self.can_send_to, lambda server: self.core.has_recent_heartbeat(server, now), now.boot_us
@@ -288,28 +287,25 @@ class FacultyShell:
             return
         self._is_connected = False
         self._uplink.close()
-        if self._next_idle_poll_us is None:
-            for heartbeat_socket in self._heartbeat_sockets.values():
+        for server, heartbeat_socket in self._heartbeat_sockets.items():
+            if server != self._unwatched_server:
                 self.loop.unregister(heartbeat_socket)
         for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
             self.calls.unwatch_socket(socket)
             socket.close()
 
     def _watch_heartbeats(self) -> None:
-        """Register the heartbeat sockets with the event loop, to read heartbeats on arrival, not periodically."""
-        self._next_idle_poll_us = None
+        """Register all heartbeat sockets with the event loop, to read heartbeats on arrival."""
+        self._unwatched_server = None
         for server, heartbeat_socket in self._heartbeat_sockets.items():
-            self.loop.register(heartbeat_socket, partial(self._on_heartbeats, server, heartbeat_socket))
-
-    def _read_heartbeats(self, now: ClockReading) -> None:
-        for server, heartbeat_socket in self._heartbeat_sockets.items():
-            self._on_heartbeats(server, heartbeat_socket, now)
+            self.loop.register(heartbeat_socket, partial(self._on_heartbeats, server))
 
     def _on_program_messages(self, now: ClockReading) -> None:
         self._received_request = True
-        if self._next_idle_poll_us is not None:  # it was idle, so catch up on heartbeats before choosing a server
+        if self._unwatched_server is not None:  # it was idle, so catch up on heartbeats before choosing a server
             self._watch_heartbeats()
-            self._read_heartbeats(now)
+            for server in self._heartbeat_sockets:
+                self._on_heartbeats(server, now)
         refused_before = self._program_queues.refused
         for message in self._listener.messages(READ_MESSAGES_MAX):
             # A request is an empty delimiter frame followed by one payload.
@@ -328,8 +324,8 @@ class FacultyShell:
             self._listener.pause_reading(now.boot_us + REST_US)
             self._next_maintenance_us = min(self._next_maintenance_us, now.boot_us + REST_US)
 
-    def _on_heartbeats(self, server: str, heartbeat_socket: Socket, now: ClockReading) -> None:
-        for frames in drain(heartbeat_socket):
+    def _on_heartbeats(self, server: str, now: ClockReading) -> None:
+        for frames in drain(self._heartbeat_sockets[server]):
             heartbeat = decode_node_heartbeat(frames[0]) if len(frames) == 1 else None
             if heartbeat is None:
                 self.metrics.ignored["bad_beat"] += 1

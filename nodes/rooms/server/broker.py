@@ -204,7 +204,7 @@ class Broker:
     def tick(self, now: ClockReading) -> None:
         """Restart dead workers, kill stuck ones and dispatch queued jobs."""
         if now.boot_us >= self.next_check_us:
-            self.next_check_us = now.boot_us + RESPAWN_US
+            self.next_check_us = now.next_multiple_us(RESPAWN_US)  # together with a heartbeat
             for slot in self._worker_slots:
                 if self._needs_workers and slot.popen is None and now.boot_us - slot.started_us >= RESPAWN_US:
                     self._start(slot, now)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from es.replication.clock_reading import ClockReading
+from es.replication.timing import IDLE_AFTER_US
 from nodes.replication.heartbeat_format import ServerHeartbeat, decode_node_heartbeat
 from nodes.replication.heartbeat_schedule import ALIVE_US, HeartbeatSchedule
 from projections.rooms.commands import RaiseAlert
@@ -63,7 +64,22 @@ def test_passive_server_sends_heartbeats_less_often(servers: SimulatedServers) -
     assert [len(schedule.due_heartbeats(later(now, count * INTERVAL_US))) for count in range(6)] == [1, 0, 0, 0, 1, 0]
 
 
-def test_hasten_makes_a_heartbeat_due_at_once(servers: SimulatedServers) -> None:
+def test_idle_primary_sends_heartbeats_less_often_until_it_writes(servers: SimulatedServers) -> None:
+    replica = servers.replica("a")
+    schedule = HeartbeatSchedule("a", ENDPOINT, replica, INTERVAL_US, is_central=True, passive_us=4 * INTERVAL_US)
+
+    def count_heartbeats(start_us: int) -> list[bool]:
+        times_us = range(start_us, start_us + 5 * INTERVAL_US, INTERVAL_US)
+        return [bool(schedule.due_heartbeats(ClockReading(time_us, 0))) for time_us in times_us]
+
+    servers.cluster.run_for(IDLE_AFTER_US)
+    assert count_heartbeats(0) == [True, False, False, False, True]
+    servers.run(replica.submit, None, NAME, RaiseAlert("OVERLOAD", None), servers.now)
+    schedule.hasten(ClockReading(4 * INTERVAL_US, 0))
+    assert count_heartbeats(5 * INTERVAL_US) == [True] * 5
+
+
+def test_make_due_now_makes_a_heartbeat_due_at_once(servers: SimulatedServers) -> None:
     schedule, now = heartbeats(servers, "a"), servers.now
     schedule.due_heartbeats(now)
     assert schedule.due_heartbeats(now) == []
