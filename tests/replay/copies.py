@@ -138,18 +138,14 @@ def _term_attributes(state, term):
     live_keys = {transaction_lookup_key(*transaction) for transaction in attributes["takers"]}
     attributes["long_ids"] = {key: name for key, name in term.long_ids.items() if key in live_keys}
 
-    # A timetable that has been in use keeps harmless traces of the rooms that were vacated.
+    # A timetable that has been in use keeps the boundaries of vacated meetings, so compare its slots.
     timetable = term.timetable
-    by_week = {week: _without_empty(by_slot) for week, by_slot in timetable._rooms_by_week_and_slot.items()}
-    attributes["timetable._rooms_by_week_and_slot"] = _without_empty(by_week)
-    attributes["timetable._rooms_in_any_week"] = _without_empty(timetable._rooms_in_any_week)
-    # Surplus start slots are such traces too, but every slot in which a room becomes occupied must be among them.
-    attributes["timetable._start_slot_mask"] = {
-        slot
-        for by_slot in by_week.values()
-        for slot, rooms in by_slot.items()
-        if rooms & ~by_slot.get(slot - 1, 0) and timetable._start_slot_mask >> slot & 1
+    by_week = {
+        week: dict(timetable._occupied_slots(rooms)) for week, rooms in timetable._rooms_by_week_and_slot.items()
     }
+    attributes["timetable._rooms_by_week_and_slot"] = _without_empty(by_week)
+    attributes["timetable._rooms_in_any_week"] = dict(timetable._occupied_slots(timetable._rooms_in_any_week))
+    del attributes["timetable._boundaries"]
     return attributes
 
 

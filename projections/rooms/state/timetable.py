@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import lru_cache, reduce
+from itertools import pairwise
 from operator import or_
 
 from es.codec import Plain
@@ -17,7 +18,6 @@ from projections.rooms.domain.meeting_times import (
     each_week,
     has_weeks_per_meeting,
     meetings,
-    slots,
     weeks_in,
 )
 from projections.rooms.domain.periods import ALL_WEEKS, Span, Times
@@ -25,30 +25,46 @@ from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
 
 @lru_cache(maxsize=4_096)
-def _slots_to_check(hours: Hours, starts: int) -> tuple[int, ...]:
-    """Return the few slots of `hours` that reveal every overlap with meetings that begin in the slots `starts`.
-
-    Of two overlapping meetings, one is under way when the other begins.
-    """
-    slots_to_check: list[int] = []
+def _boundaries_of(hours: Hours) -> int:
+    """Return a bitmask of the slots at which the meetings begin or end."""
+    boundaries = 0
     for start, end in meetings(hours):
-        slots_to_check += positions_in(starts & (1 << end) - (1 << start) | 1 << start)
-    return tuple(slots_to_check)
+        boundaries |= 1 << start | 1 << end
+    return boundaries
+
+
+def _interval_at(slot: int, boundaries: int) -> int:
+    """Return the interval that contains a slot: the last boundary at or before it."""
+    return (boundaries & (2 << slot) - 1).bit_length() - 1
+
+
+@lru_cache(maxsize=4_096)
+def _intervals_during(hours: Hours, boundaries: int) -> tuple[int, ...]:
+    """Return the intervals that overlap the meetings."""
+    intervals: list[int] = []
+    for start, end in meetings(hours):
+        first = _interval_at(start, boundaries)
+        window = boundaries >> first & (1 << end - first) - 1
+        intervals += [first + offset for offset in positions_in(window)]
+    return tuple(intervals)
 
 
 class Timetable:
     """The occupancy, in five-minute slots, of the rooms that are allocated by the hour.
 
     `rooms` is the bitmask of all such rooms. Weekly meetings, and requests for some weeks of a term without dates, are
-    indexed by slot. Everything else is stored as the spans in which it takes effect under `calendar`.
+    indexed by interval. Everything else is stored as the spans in which it takes effect under `calendar`.
+
+    The starts and ends of the indexed meetings divide the week into intervals, each identified by its first slot. Most
+    sections share their times with others, so a booking covers about a tenth as many intervals as slots.
     """
 
     __slots__ = (
         "_allocation_counts",
+        "_boundaries",
         "_rooms_by_span",
         "_rooms_by_week_and_slot",
         "_rooms_in_any_week",
-        "_start_slot_mask",
         "calendar",
         "rooms",
     )
@@ -59,41 +75,48 @@ class Timetable:
         self._rooms_by_span: dict[int, dict[Span, int]] = {}
         """The occupied rooms by weekday and span."""
         self._rooms_by_week_and_slot: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
-        """The occupied rooms by week and slot. Week 0 holds the allocations that apply every week."""
+        """The occupied rooms by week and interval. Week 0 holds the allocations that apply every week."""
         self._rooms_in_any_week: dict[int, int] = {}
-        """The union of all individual weeks by slot, which speeds up requests that need every week."""
-        self._start_slot_mask = 0
-        """A bitmask of the slots in which an indexed meeting begins, or once did."""
+        """The union of all individual weeks by interval, which speeds up requests that need every week."""
+        self._boundaries = 1
+        """A bitmask of slot 0 and of the slots at which an indexed meeting begins or ends, or once did."""
         self._allocation_counts: Counter[int] = Counter()
         """The number of allocations of each single room, keyed by position (bits would collide in the hash table)."""
 
     def free_at(self, hours: Hours) -> int:
         """Return the bitmask of the rooms allocated by the hour that are free at all of the given times."""
-        if self._rooms_by_span or not self._is_indexed(hours):
+        if not self._is_indexed(hours):
             return self.free_during(requested_times(self.calendar, hours))
-        occupied_rooms, weeks = 0, weeks_in(hours)
+        occupied_rooms = self._rooms_in_spans(requested_times(self.calendar, hours)) if self._rooms_by_span else 0
+        weeks = weeks_in(hours)
         by_week = map(self._rooms_by_week_and_slot.get, each_week(weeks)) if weeks else (self._rooms_in_any_week,)
-        for by_slot in filter(None, (self._rooms_by_week_and_slot.get(0), *by_week)):
-            for slot in _slots_to_check(hours, self._start_slot_mask):
-                occupied_rooms |= by_slot.get(slot, 0)
+        for by_interval in (self._rooms_by_week_and_slot.get(0), *by_week):
+            if by_interval:
+                for interval in _intervals_during(hours, self._boundaries):
+                    occupied_rooms |= by_interval.get(interval, 0)
         return self.rooms & ~occupied_rooms
 
     def free_during(self, times: Times) -> int:
         """Return the rooms allocated by the hour that are free at `times`, a result of
         `term_calendar.times_within_term`.
         """
+        occupied_rooms = self._rooms_in_spans(times)
+        for start, end, weeks in times.spans:
+            class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[start // SLOTS_A_DAY]
+            for week, by_interval in self._rooms_by_week_and_slot.items():
+                if (week or class_weeks) & weeks:
+                    for interval in _intervals_during((start, end), self._boundaries):
+                        occupied_rooms |= by_interval.get(interval, 0)
+        return self.rooms & ~occupied_rooms
+
+    def _rooms_in_spans(self, times: Times) -> int:
+        """Return the rooms that are occupied at `times` by the entries that are not indexed."""
         occupied_rooms = 0
         for start, end, weeks in times.spans:
-            day = start // SLOTS_A_DAY
-            for (first, last, span_weeks), rooms in self._rooms_by_span.get(day, {}).items():
-                if span_weeks & weeks and first < end and start < last:
+            for (first, last, span_weeks), rooms in self._rooms_by_span.get(start // SLOTS_A_DAY, {}).items():
+                if first < end and start < last and span_weeks & weeks:
                     occupied_rooms |= rooms
-            class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[day]
-            for week, by_slot in self._rooms_by_week_and_slot.items():
-                if (week or class_weeks) & weeks:
-                    for slot in range(start, end):
-                        occupied_rooms |= by_slot.get(slot, 0)
-        return self.rooms & ~occupied_rooms
+        return occupied_rooms
 
     def taken_throughout(self, span: Span) -> int:
         """Return rooms that one booking occupies at some time of `span` in each of its weeks."""
@@ -104,8 +127,8 @@ class Timetable:
                 occupied_rooms |= rooms
         if self.calendar is None or not weeks & ~self.calendar.class_days[day]:
             weekly = self._rooms_by_week_and_slot.get(0, {})
-            for slot in range(start, end):
-                occupied_rooms |= weekly.get(slot, 0)
+            for interval in _intervals_during((start, end), self._boundaries):
+                occupied_rooms |= weekly.get(interval, 0)
         return occupied_rooms
 
     def take_during(self, rooms: int, times: Times) -> None:
@@ -140,17 +163,26 @@ class Timetable:
             self.take_during(rooms, requested_times(self.calendar, hours))
             return
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
+        if new_boundaries := _boundaries_of(hours) & ~self._boundaries:
+            self._split_intervals(new_boundaries)
         week_entries = (
             (*self._occupancy_maps_for_weeks(hours), self._rooms_in_any_week)
             if weeks_in(hours)
             else (self._rooms_by_week_and_slot[0],)
         )
-        for start, end in meetings(hours):
-            self._start_slot_mask |= 1 << start
-            for by_slot in week_entries:
-                for slot in range(start, end):
-                    by_slot[slot] = by_slot.get(slot, 0) | rooms
+        for by_interval in week_entries:
+            for interval in _intervals_during(hours, self._boundaries):
+                by_interval[interval] = by_interval.get(interval, 0) | rooms
         self._increment_allocations(rooms)
+
+    def _split_intervals(self, new_boundaries: int) -> None:
+        """Begin an interval at each of these slots, with the rooms that are occupied in that slot."""
+        for slot in positions_in(new_boundaries):
+            old_interval = _interval_at(slot, self._boundaries)
+            for by_interval in (*self._rooms_by_week_and_slot.values(), self._rooms_in_any_week):
+                if old_interval in by_interval:
+                    by_interval[slot] = by_interval[old_interval]
+        self._boundaries |= new_boundaries
 
     def vacate_rooms(self, rooms: int, hours: Hours) -> int:
         """Remove an allocation, and return those of its rooms that have no other allocation."""
@@ -158,14 +190,15 @@ class Timetable:
             return 0
         if not self._is_indexed(hours):
             return self.vacate_during(rooms, requested_times(self.calendar, hours))
-        for by_slot in self._occupancy_maps_for_weeks(hours):
-            for slot in slots(hours):
-                assert by_slot[slot] & rooms == rooms, "an allocation released a room that it does not have"
-                by_slot[slot] ^= rooms
+        intervals = _intervals_during(hours, self._boundaries)
+        for by_interval in self._occupancy_maps_for_weeks(hours):
+            for interval in intervals:
+                assert by_interval[interval] & rooms == rooms, "an allocation released a room that it does not have"
+                by_interval[interval] ^= rooms
         if weeks_in(hours):
-            weekly = [by_slot for week, by_slot in self._rooms_by_week_and_slot.items() if week]
-            for slot in slots(hours):
-                self._rooms_in_any_week[slot] = reduce(or_, (by_slot.get(slot, 0) for by_slot in weekly))
+            weekly = [by_interval for week, by_interval in self._rooms_by_week_and_slot.items() if week]
+            for interval in intervals:
+                self._rooms_in_any_week[interval] = reduce(or_, (each.get(interval, 0) for each in weekly))
         return self._decrement_allocations(rooms)
 
     def _increment_allocations(self, room_mask: int) -> None:
@@ -180,7 +213,7 @@ class Timetable:
         return unused_rooms
 
     def _occupancy_maps_for_weeks(self, hours: Hours) -> Sequence[dict[int, int]]:
-        """Return the occupancy map (time slot to rooms) of each term week in which the meetings take place."""
+        """Return the occupancy map (interval to rooms) of each term week in which the meetings take place."""
         return [self._rooms_by_week_and_slot[week] for week in each_week(weeks_in(hours)) or (0,)]
 
     def copy(self) -> Timetable:
@@ -192,9 +225,9 @@ class Timetable:
             self._rooms_in_any_week.copy(),
             self._allocation_counts.copy(),
         )
-        duplicate._start_slot_mask = self._start_slot_mask
+        duplicate._boundaries = self._boundaries
         duplicate._rooms_by_week_and_slot.update(
-            (week, by_slot.copy()) for week, by_slot in self._rooms_by_week_and_slot.items()
+            (week, by_interval.copy()) for week, by_interval in self._rooms_by_week_and_slot.items()
         )
         return duplicate
 
@@ -205,7 +238,13 @@ class Timetable:
         """
         return tuple(
             (week.bit_length() * SLOTS_A_WEEK + slot, rooms.to_bytes(size, "big"))
-            for week, by_slot in sorted(self._rooms_by_week_and_slot.items())
-            for slot, rooms in sorted(by_slot.items())
-            if rooms
+            for week, by_interval in sorted(self._rooms_by_week_and_slot.items())
+            for slot, rooms in self._occupied_slots(by_interval)
         )
+
+    def _occupied_slots(self, by_interval: dict[int, int]) -> Iterator[tuple[int, int]]:
+        """Yield each occupied slot of an occupancy map with its rooms, in order."""
+        for start, end in pairwise(positions_in(self._boundaries)):
+            if rooms := by_interval.get(start):
+                for slot in range(start, end):
+                    yield slot, rooms
