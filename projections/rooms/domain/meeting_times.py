@@ -72,11 +72,9 @@ def each_week(weeks: Weeks) -> Sequence[Weeks]:
 
 def week_ranges(weeks: Weeks) -> Sequence[tuple[int, int]]:
     """Return the first and last week number of each range of consecutive weeks."""
-    ranges: list[tuple[int, int]] = []
-    for number in (week.bit_length() for week in each_week(weeks)):
-        first, _ = ranges.pop() if ranges and ranges[-1][1] == number - 1 else (number, number)
-        ranges.append((first, number))
-    return ranges
+    first_weeks, last_weeks = weeks & ~(weeks << 1), weeks & ~(weeks >> 1)
+    ends = zip(each_week(first_weeks), each_week(last_weeks), strict=True)
+    return [(first.bit_length(), last.bit_length()) for first, last in ends]
 
 
 def week_texts(weeks: Weeks) -> list[str]:
@@ -161,8 +159,12 @@ def slots(hours: Hours) -> Iterator[int]:
 
 def are_valid_hours(hours: Hours) -> bool:
     """Return whether the meetings are valid: sorted, not overlapping, each within one day, at most MEETINGS_MAX."""
-    if len(hours) % 2 or len(hours) > 2 * MEETINGS_MAX:
-        return False
+    # The length is checked first, so that the cache holds no long values.
+    return len(hours) % 2 == 0 and len(hours) <= 2 * MEETINGS_MAX and _are_valid_meetings(tuple(hours))
+
+
+@lru_cache(maxsize=4_096)
+def _are_valid_meetings(hours: Hours) -> bool:
     free_from = 0
     for start, end in meetings(hours):
         if not free_from <= start < end or start // SLOTS_A_DAY != (end - 1) // SLOTS_A_DAY:

@@ -130,19 +130,24 @@ class Times:
 
     def periods(self) -> tuple[Period, ...]:
         """Express the set as valid, disjoint periods."""
-        by_weeks: dict[Weeks, list[tuple[int, int]]] = {}
-        for start, end, weeks in self.spans:
-            for part in _split_weeks(weeks):
-                by_weeks.setdefault(part, []).append((start, end))
-        periods = []
-        for weeks, spans in by_weeks.items():
-            for index in range(0, len(spans), MEETINGS_MAX):
-                hours = sorted_hours(spans[index : index + MEETINGS_MAX])
-                if hours == WHOLE_DAYS:
-                    periods.append(Period((), weeks))
-                else:
-                    periods.append(Period(hours, 0 if weeks == ALL_WEEKS else weeks))
-        return tuple(periods)
+        return _periods_of(self.spans)
+
+
+@lru_cache(maxsize=1_024)  # the bookings of one import have few distinct times
+def _periods_of(all_spans: tuple[Span, ...]) -> tuple[Period, ...]:
+    by_weeks: dict[Weeks, list[tuple[int, int]]] = {}
+    for start, end, weeks in all_spans:
+        for part in _split_weeks(weeks):
+            by_weeks.setdefault(part, []).append((start, end))
+    periods = []
+    for weeks, spans in by_weeks.items():
+        for index in range(0, len(spans), MEETINGS_MAX):
+            hours = sorted_hours(spans[index : index + MEETINGS_MAX])
+            if hours == WHOLE_DAYS:
+                periods.append(Period((), weeks))
+            else:
+                periods.append(Period(hours, 0 if weeks == ALL_WEEKS else weeks))
+    return tuple(periods)
 
 
 @lru_cache(maxsize=4_096)  # the sections that one correction moves have few distinct times

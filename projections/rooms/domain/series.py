@@ -10,15 +10,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
+from functools import lru_cache
 from itertools import product
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
-    SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
     Span,
-    each_week,
     sorted_hours,
     spans_of,
     week_mask,
@@ -47,6 +46,7 @@ from projections.rooms.domain.term_calendar import (
     Occurrence,
     TermCalendar,
     is_weekly,
+    occurrences_of,
     parse_date,
 )
 
@@ -112,20 +112,13 @@ class Series:
             "cancelled_dates": map(_meeting_text, sorted(self.cancelled_dates)),
             "moved": [f"{_meeting_text(original)}>{_meeting_text(actual)}" for original, actual in moves],
             "patterns": map(span_text, self.pattern),
-            "pauses": self._format_day_ranges(self.paused),
-            "range": self._format_day_ranges(self.days),
-            "restored": self._format_day_ranges(self.restored),
+            "pauses": _format_day_ranges(self.calendar, self.paused),
+            "range": _format_day_ranges(self.calendar, self.days),
+            "restored": _format_day_ranges(self.calendar, self.restored),
             "skips_breaks": ["yes"] if self.skips_breaks else [],
         }
         texts = ((name, ";".join(items)) for name, items in parts.items())
         return tuple((name, text) for name, text in texts if text)
-
-    def _format_day_ranges(self, days: Times) -> list[str]:
-        ranges: list[tuple[date, date]] = []
-        for day, _, _ in self.occurrences(days.spans):
-            continues = ranges and ranges[-1][1] == day - timedelta(days=1)
-            ranges.append((ranges.pop()[0] if continues else day, day))
-        return [f"{first}..{last}" for first, last in ranges]
 
     # -- Meetings
 
@@ -144,7 +137,10 @@ class Series:
     @property
     def meetings(self) -> list[Occurrence]:
         """The meetings that take place."""
-        return [meeting for meeting in self.occurrences(self.to_schedule()) if self.meets_on(meeting.day)]
+        days = self.calendar.class_days if self.skips_breaks else self.calendar.term_days
+        return self.occurrences(
+            (start, end, weeks & days[start // SLOTS_A_DAY]) for start, end, weeks in self.to_schedule()
+        )
 
     @property
     def moved_meetings(self) -> dict[Occurrence, Occurrence]:
@@ -180,13 +176,7 @@ class Series:
 
     def occurrences(self, spans: Iterable[Span]) -> list[Occurrence]:
         """List weekly meetings by date, including those outside the term."""
-        meetings = []
-        for start, end, weeks in spans:
-            weekday, slot = divmod(start, SLOTS_A_DAY)
-            minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
-            for week in each_week(weeks):
-                meetings.append(Occurrence(self.calendar.date_of(week.bit_length(), weekday), *minutes))
-        return sorted(meetings)
+        return list(occurrences_of(self.calendar, tuple(spans)))
 
     def _span_of(self, meeting: Occurrence) -> Span:
         return span_on_date(*meeting, self.calendar)
@@ -385,6 +375,15 @@ def dated_span_of(meeting: Occurrence) -> DatedSpan:
 
 def _meeting_text(meeting: Occurrence) -> str:
     return dated_span_text(dated_span_of(meeting))
+
+
+@lru_cache(maxsize=256)  # most series run on the same days, and listing a year of them is slow
+def _format_day_ranges(calendar: TermCalendar, days: Times) -> tuple[str, ...]:
+    ranges: list[tuple[date, date]] = []
+    for day, _, _ in occurrences_of(calendar, days.spans):
+        continues = ranges and ranges[-1][1] == day - timedelta(days=1)
+        ranges.append((ranges.pop()[0] if continues else day, day))
+    return tuple(f"{first}..{last}" for first, last in ranges)
 
 
 def _parse_series(texts: Mapping[str, str], calendar: TermCalendar) -> Series:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import lru_cache
@@ -16,6 +16,7 @@ from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
+    Span,
     Weeks,
     each_week,
     meetings,
@@ -223,14 +224,7 @@ class TermCalendar:
 
     def occurrences(self, times: Times) -> list[Occurrence]:
         """Return the dates and hours of those times that are within the term, in chronological order."""
-        return sorted(self._occurrences(times.on_days(self.term_days)))
-
-    def _occurrences(self, times: Times) -> Iterator[Occurrence]:
-        for start, end, weeks in times.spans:
-            weekday, slot = divmod(start, SLOTS_A_DAY)
-            minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
-            for week in each_week(weeks):
-                yield Occurrence(self.date_of(week.bit_length(), weekday), *minutes)
+        return list(occurrences_of(self, times_within_term(self, times).spans))
 
     def _suggest_other_year(self, day: date, earliest: date) -> date | None:
         """Suggest a fix for a wrong year: the term's latest date with that day and month, if not before `earliest`."""
@@ -245,6 +239,19 @@ class TermCalendar:
             day = first + timedelta(offset)
             weeks[day.weekday()] |= 1 << self.week_of(day) - 1
         return tuple(weeks)
+
+
+@lru_cache(maxsize=512)  # the bookings of one import have few distinct times
+def occurrences_of(calendar: TermCalendar, spans: tuple[Span, ...]) -> tuple[Occurrence, ...]:
+    """List weekly meetings by date, including those outside the term."""
+    occurrences = []
+    for start, end, weeks in spans:
+        weekday, slot = divmod(start, SLOTS_A_DAY)
+        first_day = calendar.date_of(1, weekday)
+        minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
+        for week in each_week(weeks):
+            occurrences.append(Occurrence(first_day + timedelta(weeks=week.bit_length() - 1), *minutes))
+    return tuple(sorted(occurrences))
 
 
 def parse_date(text: object) -> date:
@@ -275,4 +282,11 @@ _on_days: Final = lru_cache(maxsize=8_192)(Times.on_days)
 
 def requested_times(calendar: TermCalendar | None, hours: Hours) -> Times:
     """Return the times at which a request with these hours (`Requirements.times`) needs its rooms."""
-    return times_within_term(calendar, Times.of(hours), is_weekly(hours))
+    if calendar is None:
+        return Times.of(hours)
+    return _hours_on_days(hours, calendar.class_days if is_weekly(hours) else calendar.term_days)
+
+
+@lru_cache(maxsize=8_192)  # unlike `_on_days`, it has plain tuples as keys, which are much faster to hash
+def _hours_on_days(hours: Hours, weeks_by_day: tuple[Weeks, ...]) -> Times:
+    return Times.of(hours).on_days(weeks_by_day)
