@@ -196,20 +196,23 @@ def _normalize_event(event: Sequence[Any]) -> StoredEvent:
         type_, version, actor, request_id = map(_to_plain, (type_, version, actor, request_id))
         if not (type(type_) is type(actor) is str and type(version) is int and type(request_id) in _REQUEST_IDS):
             raise TypeError("type and actor must be str, version must be int, and request_id must be str or bytes")
-    # The usual body, a tuple of scalars and flat tuples, is checked here because a call per value would be slow.
-    if isinstance(body, tuple) and type(body) is not msgpack.ExtType:
-        for value in body:
-            kind = type(value)
-            if kind is int:
-                continue
-            if kind is tuple:
-                if value and not _are_scalars(map(type, value)):
-                    break
-            elif kind not in _SCALARS:
-                break
-        else:
-            return type_, version, actor, request_id, tuple(body)
+    if isinstance(body, tuple) and type(body) is not msgpack.ExtType and _has_only_plain_items(body):
+        return type_, version, actor, request_id, tuple(body)
     return type_, version, actor, request_id, _to_plain(body)
+
+
+def _has_only_plain_items(body: tuple[Any, ...]) -> bool:
+    """Return whether a body is known to need no conversion. This is much faster than `_to_plain`, which copies it."""
+    tuples = [body]
+    for values in tuples:  # the list grows, because a call for each nested tuple would be slow
+        for value in values:
+            kind = type(value)
+            if kind is tuple:
+                if value:
+                    tuples.append(value)
+            elif kind not in _SCALARS:
+                return False
+    return len(tuples) < NESTING_MAX  # with more tuples, the body may be nested too deeply
 
 
 def _to_plain(value: Any, depth: int = 0) -> Any:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
-from dataclasses import replace
 from datetime import UTC, date, datetime
 from functools import partial
 from typing import Any
@@ -120,7 +119,8 @@ class RoomsMachine:
             decision = decide_attributed(state.directory, command, now_us, decide)
         if state.directory.format_level < MOMENTS_LEVEL or not isinstance(decision, Accepted):
             return decision
-        return replace(decision, events=[with_moment(event, moment, **stamp_fields) for event in decision.events])
+        stamped_events = [with_moment(event, moment, **stamp_fields) for event in decision.events]
+        return Accepted(stamped_events, decision.answer, decision.reports)
 
     def _decide(self, command: Any, now_us: int) -> Decision:
         match command:

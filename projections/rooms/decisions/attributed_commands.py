@@ -7,7 +7,6 @@ the grant has that role, which only the primary knows for certain: a web interfa
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from typing import Any, Final
 
 from es.machine import Accepted, Decision, ReadResult
@@ -54,7 +53,8 @@ def decide_attributed(
     # A superseded import still gets the answers to its retries, and may free the rooms that it holds.
     if attribution.import_id in directory.superseded_imports and not (type(command) is Answer and not command.accept):
         return refuse_command(command, SUPERSEDED, _SUPERSEDED_REASON)
-    return replace(decision, events=[with_attribution(event, attribution) for event in decision.events])
+    attributed_events = [with_attribution(event, attribution) for event in decision.events]
+    return Accepted(attributed_events, decision.answer, decision.reports)
 
 
 def _is_grant_usable(grant: Grant, now_us: int) -> bool:

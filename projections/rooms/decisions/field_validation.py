@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache, partial
-from itertools import chain
 from typing import Any, Final
 
 from es.name_validation import NAME_RULE, find_name_error, is_name
@@ -198,16 +197,21 @@ def bad_requirements_field(requirements: Requirements) -> str | None:
         return field
     if not 0 <= requirements.seats <= SEATS_MAX:
         return "puestos"
-    for field, labels in (("requiere", requirements.needs), ("prefiere", requirements.wishes)):
-        if labels and (len(labels) > LABELS_ASKED_MAX or not all(map(is_name, labels))):
-            return field
+    if requirements.needs and not _are_valid_names(requirements.needs, LABELS_ASKED_MAX):
+        return "requiere"
+    if requirements.wishes and not _are_valid_names(requirements.wishes, LABELS_ASKED_MAX):
+        return "prefiere"
     if not are_valid_hours(requirements.hours):
         return "horario"
-    if not are_valid_weeks(requirements.weeks) or (requirements.weeks and not requirements.hours):
+    if requirements.weeks and not (requirements.hours and are_valid_weeks(requirements.weeks)):
         return "semanas"
-    if requirements.also and (len(requirements.also) > FURTHER_NAMES_MAX or not all(map(is_name, requirements.also))):
+    if requirements.also and not _are_valid_names(requirements.also, FURTHER_NAMES_MAX):
         return "tambien"
     return None if not requirements.group or is_name(requirements.group) else "grupo"
+
+
+def _are_valid_names(names: Sequence[str], count_max: int) -> bool:
+    return len(names) <= count_max and all(map(is_name, names))
 
 
 def _find_bad_extended_field(requirements: Requirements) -> str | None:
@@ -226,11 +230,16 @@ def _is_date(text: str) -> bool:
 
 
 def _are_valid_named_texts(pairs: NamedTexts, count_max: int, bytes_max: int) -> bool:
-    names = [name for name, _ in pairs]
-    if len(pairs) > count_max or names != sorted(set(names)) or not all(map(is_name, names)):
+    if len(pairs) > count_max:
         return False
+    previous_name, content = "", ""
+    for name, text in pairs:
+        if name <= previous_name or not is_name(name):  # the names must be sorted and distinct
+            return False
+        previous_name = name
+        content += name + text
     try:
-        return len("".join(chain.from_iterable(pairs)).encode()) <= bytes_max
+        return len(content.encode()) <= bytes_max
     except UnicodeEncodeError:  # a lone surrogate
         return False
 

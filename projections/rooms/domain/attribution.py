@@ -41,7 +41,10 @@ class Attribution(NamedTuple):
 
     def to_stored(self) -> tuple[str, ...]:
         """Return the fields that are logged, without the empty ones at the end."""
-        length = self._fields.index("role")
+        length = _STORED_FIELDS
         while length and not self[length - 1]:
             length -= 1
         return self[:length]
+
+
+_STORED_FIELDS: Final = Attribution._fields.index("role")

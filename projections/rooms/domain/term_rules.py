@@ -5,6 +5,7 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Iterable, Mapping
 from datetime import date
+from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room
@@ -202,17 +203,21 @@ def find_rule_violation(
     return None
 
 
+@lru_cache(maxsize=4_096)  # listing the dates takes longer than deciding, and a term has few distinct times
+def _first_occurrence(meetings: DatedTimes) -> Occurrence | None:
+    return min(meetings.occurrences(), default=None)
+
+
 def check_new_meetings(rules: TermRules, role: str, meetings: DatedTimes, now: Moment) -> RuleViolation | None:
     """Return the rule that forbids a role to book these meetings, or None."""
     if role == OPERATOR_ROLE:
         return None
     if not rules.is_open_to(role):
         return RuleViolation(TERM_NOT_OPEN, {"open_to": rules.open_to})
-    if rules.locks_past_for(role) and (occurrences := meetings.occurrences()):
-        first = occurrences[0]
-        # A coordinator may still record today's earlier meetings.
-        if first.day < now.day or (role == REQUESTER_ROLE and minutes_until(first, now) <= 0):
-            return RuleViolation(PAST_LOCKED, {"date": str(first.day)})
+    first = _first_occurrence(meetings) if rules.locks_past_for(role) else None
+    # A coordinator may still record today's earlier meetings.
+    if first and (first.day < now.day or (role == REQUESTER_ROLE and minutes_until(first, now) <= 0)):
+        return RuleViolation(PAST_LOCKED, {"date": str(first.day)})
     if rules.hours and meetings.times - Times.of(rules.hours):
         return RuleViolation(OUTSIDE_HOURS, {"hours": hour_texts(rules.hours)})
     return None

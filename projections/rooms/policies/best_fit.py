@@ -163,7 +163,7 @@ def best_fit(
     index = catalog_index(catalog)
     levels = preference_levels(index, available_rooms(catalog, free, fit), fit.wishes)
     if classrooms + labs == 1:
-        return _choose_one_room(index, levels, bool(labs), bool(fit.seats))
+        return _choose_one_room(index, levels, bool(labs), fit.seats)
     classroom_pool = _RoomPool(catalog, (level & ~index.labs for level in levels), bool(fit.seats))
     lab_pool = _RoomPool(catalog, (level & index.labs for level in levels), bool(fit.seats))
     real_labs = lab_pool.best_rooms(labs, index.everywhere)
@@ -193,6 +193,8 @@ def choose_rooms(
 
 def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) -> Sequence[int]:
     """Rank rooms in groups: most matched preferences first, then individual rooms before joined (combined) ones."""
+    if not wishes:
+        return [found & ~index.joined, found & index.joined]
     rooms_by_match_count = [found]
     for preference in wishes:
         labelled = index.labelled.get(normalize_name(preference), 0)
@@ -209,22 +211,33 @@ def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) ->
     ]
 
 
-def _choose_one_room(
-    index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_seats: bool
-) -> RoomSelection | None:
+def _choose_one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, seats: int) -> RoomSelection | None:
     """Apply the criteria of `best_fit` to a request for one room, without searching every building."""
-    labs = next(filter(None, (level & index.labs for level in levels)), 0) if is_lab else 0
-    best_rooms = labs or next(filter(None, (level & ~index.labs for level in levels)), 0)
+    labs = _best_level(levels, index.labs) if is_lab else 0
+    best_rooms = labs or _best_level(levels, ~index.labs)
     if not best_rooms:
         return None
-    if is_by_seats:
-        next_capacity_index = bisect_left(index.with_seats, True, key=lambda room_mask: bool(best_rooms & ~room_mask))
-        best_rooms &= ~index.with_seats[next_capacity_index] if next_capacity_index < len(index.with_seats) else -1
-    best_rooms = next(room_mask for area in index.buildings if (room_mask := best_rooms & area.rooms))
-    room = ((best_rooms & -best_rooms).bit_length() - 1,)
+    if seats:
+        # Drop the larger rooms. The smallest suitable capacity is usually free, so the loop ends early.
+        for larger_rooms in index.with_seats[bisect_left(index.seats, seats) + 1 :]:
+            if best_rooms & larger_rooms != best_rooms:
+                best_rooms &= ~larger_rooms
+                break
+    for building in index.buildings:
+        if rooms := best_rooms & building.rooms:
+            break
+    room = ((rooms & -rooms).bit_length() - 1,)
     if not is_lab:
         return RoomSelection(room, (), ())
     return RoomSelection((), room, ()) if labs else RoomSelection((), (), room)
+
+
+def _best_level(levels: Sequence[int], rooms: int) -> int:
+    """Return those of `rooms` that are in the first level that has any, or 0."""
+    for level in levels:
+        if level & rooms:
+            return level & rooms
+    return 0
 
 
 def _choose_in_one_building(

@@ -51,8 +51,13 @@ Body = tuple[Any, ...]
 Recorder = Callable[[Event, Body, int, int], None]
 
 
-_VERSIONS = events.VERSIONS
-_ADDED = events.ADDED
+_BODY_CONVERSIONS = {
+    (name, offset + version): (offset > 0, events.ADDED.get((name, version), ()))
+    for name, latest_version in events.VERSIONS.items()
+    for version in range(1, latest_version + 1)
+    for offset in (0, events.ATTRIBUTED, events.STAMPED)
+}
+"""By event type and version: whether the body ends with an attribution or a stamp, and the defaults that it lacks."""
 
 
 class CurrentAllocation(NamedTuple):
@@ -279,29 +284,29 @@ class WriteModel:
 
     def apply_event(self, event: Event, seq: int, ts_us: int) -> None:
         """Apply one event to the state. Raises UnknownEvent."""
-        name, version, _, _, body = event
-        if version != _VERSIONS.get(name):
-            added_defaults = _ADDED.get((name, version))  # fast path, equivalent to the upcaster
-            body = UPCASTER.to_latest_version(name, version, body) if added_defaults is None else body + added_defaults
-        self._event_handlers[name](event, body, seq, ts_us)
+        body = _latest_body(event)
+        if body is None:
+            body = UPCASTER.to_latest_version(event.type, event.version, event.body)
+        self._event_handlers[event.type](event, body, seq, ts_us)
 
     def apply_event_pair(self, first: Event, second: Event, seq: int) -> bool:
         """Apply a proposal, event `seq`, and its immediate confirmation, without creating a hold in between.
 
-        Return False, and change nothing, for any other two events.
+        Return False, and change nothing, for any other two events, and for those of a requester.
         """
-        name, version, _, request_id, body = first
-        if name != "Reserved" or second.type != "Confirmed" or second.version != _VERSIONS["Confirmed"]:
+        if first.type != "Reserved" or second.type != "Confirmed":
             return False
-        if version != _VERSIONS[name]:
-            if (added_defaults := _ADDED.get((name, version))) is None:
-                return False
-            body += added_defaults
-        reserved_event = events.Reserved._make(body)
+        request_id = first.request_id
+        reserved_body, confirmed_body = _latest_body(first), _latest_body(second)
+        if reserved_body is None or confirmed_body is None:  # `apply_event` reports the unknown version
+            return False
+        reserved_event = events.Reserved._make(reserved_body)
         faculty_id = reserved_event.faculty_id
-        if second.request_id != request_id or second.body != (faculty_id,) or self.holds.find_all(request_id):
+        if second.request_id != request_id or confirmed_body != (faculty_id,) or self.holds.find_all(request_id):
             return False
         term = self._terms_by_number[reserved_event.term]
+        if _requester_stamp(term, first) is not None:
+            return False
         rooms = build_room_set(
             term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
         )
@@ -440,7 +445,7 @@ class WriteModel:
         pair[0].held += 1
         term.count_transaction(pair)
         is_request = False
-        if term.rules is not None and (stamp := events.stamp_of(event)) is not None and stamp.owner:
+        if (stamp := _requester_stamp(term, event)) is not None:
             term.requests.add((reserved_event.faculty_id, event.request_id), OwnedRequest(stamp.owner, stamp.day))
             is_request = True
         deadline_us = ts_us + reserved_event.hold_ms * 1_000
@@ -534,6 +539,22 @@ class WriteModel:
             *([self.directory.to_plain()] if self.directory.is_active else ()),
             *self.rules_to_plain(),
         )
+
+
+def _latest_body(event: Event) -> Body | None:
+    """Return what the upcaster would, but in one step, or None for an unknown type or version."""
+    name, version, _, _, body = event
+    if (conversion := _BODY_CONVERSIONS.get((name, version))) is None:
+        return None
+    has_suffix, added_defaults = conversion
+    fields: Body = body[:-1] if has_suffix else body
+    return fields + added_defaults if added_defaults else fields
+
+
+def _requester_stamp(term: Term, event: Event) -> events.Stamp | None:
+    """Return the stamp of an event if it names a requester, which is possible only in a term with rules."""
+    stamp = None if term.rules is None else events.stamp_of(event)
+    return stamp if stamp is not None and stamp.owner else None
 
 
 @lru_cache(maxsize=8)

@@ -11,6 +11,10 @@ from es.replication.application_runner import ApplicationRunner
 from es.replication.fold import Fold
 from projections.rooms import events
 from projections.rooms.commands import Answer, Release, Reserve
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL
+from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
@@ -45,6 +49,15 @@ def commands(seed):
         yield random.choice([Answer(earlier_id, faculty_id, True), Release(earlier_id, faculty_id, "operator", "x")])
 
 
+def at_level(level, all_commands):
+    """Return the commands as an import sends them, so that their events get an attribution or a stamp."""
+    if level is None:
+        return list(all_commands)
+    attribution = Attribution("ana", COMMAND, import_id="import-1")
+    attributed_commands = [command._replace(attribution=attribution) for command in all_commands]
+    return [ChangeDirectory("raise", FormatLevelRaised(level), "operator"), *attributed_commands]
+
+
 def decide_all(machine_type, all_commands):
     node = SimpleNamespace(fold=Fold([machine_type(default_catalog())]), out=[])
     runner, builder = ApplicationRunner(node), BatchBuilder(1, 1, GENESIS_HASH, 1)
@@ -55,9 +68,11 @@ def decide_all(machine_type, all_commands):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_primary_and_backup_match_a_machine_without_the_shortcut(seed):
-    expected, expected_builder = decide_all(EventByEvent, commands(seed))
-    primary, builder = decide_all(RoomsMachine, commands(seed))
+@pytest.mark.parametrize("level", [None, DIRECTORY_LEVEL, MOMENTS_LEVEL])
+def test_primary_and_backup_match_a_machine_without_the_shortcut(seed, level):
+    all_commands = at_level(level, commands(seed))
+    expected, expected_builder = decide_all(EventByEvent, all_commands)
+    primary, builder = decide_all(RoomsMachine, all_commands)
     assert builder.seal() == expected_builder.seal()
     backup = primary.fresh()
     backup.apply(builder.seal())
@@ -66,9 +81,14 @@ def test_primary_and_backup_match_a_machine_without_the_shortcut(seed):
         assert fold.machines[NAME].inventory.to_plain() == expected.machines[NAME].inventory.to_plain()
 
 
-def test_request_accepted_in_advance_creates_no_hold(monkeypatch):
+@pytest.mark.parametrize(
+    ("level", "version"), [(None, 1), (DIRECTORY_LEVEL, events.ATTRIBUTED + 1), (MOMENTS_LEVEL, events.STAMPED + 1)]
+)
+def test_request_accepted_in_advance_creates_no_hold(monkeypatch, level, version):
     monkeypatch.delattr(Holds, "add_hold")
-    primary, builder = decide_all(RoomsMachine, [Reserve("t", 1, "F", 1, "P", "T", 2, 1, accept=True)])
+    request = Reserve("t", 1, "F", 1, "P", "T", 2, 1, accept=True)
+    primary, builder = decide_all(RoomsMachine, at_level(level, [request]))
+    assert builder.entries[-1].version == version
     primary.fresh().apply(builder.seal())
     assert primary.machines[NAME].inventory.terms["T"].confirmed.bit_count() == 3
 
