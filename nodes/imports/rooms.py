@@ -54,7 +54,7 @@ class RoomImport:
     similar_sheets: Sequence[str] = ()
 
 
-class _RoomRow(NamedTuple):
+class _ParsedRoomRow(NamedTuple):
     """A room and the row that it was read from. Its name may not yet be unique across buildings."""
 
     row: Row
@@ -129,7 +129,7 @@ class _RoomRowParser:
         if table.column_index(BUILDING) is None:
             self.notes.add(*["sheet_buildings"] if BUILDING in sheet_fields else ["no_buildings", NO_BUILDING])
 
-    def parse(self, row: Row) -> _RoomRow | None:
+    def parse(self, row: Row) -> _ParsedRoomRow | None:
         """Return the room in a row, or None if the row is skipped or has an error."""
         name, type_name, building = (self._cell_text(row, field) for field in (ROOM, TYPE, BUILDING))
         type_name = "" if is_placeholder(type_name) else type_name
@@ -165,7 +165,7 @@ class _RoomRowParser:
         if fault := room_error(room):
             self.problems.add("room", fault, rows=[row])
             return None
-        return _RoomRow(row, room)
+        return _ParsedRoomRow(row, room)
 
     def _is_total(self, name: str, type_name: str, building: str) -> bool:
         if not type_name and is_total_label(name.partition(" ")[0], strict=True):
@@ -249,7 +249,7 @@ def _field_from_sheet(sheet: str) -> str:
     return TYPE if is_generic_room_type(sheet) else BUILDING
 
 
-def _merge_duplicate_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequence[Room]:
+def _merge_duplicate_rooms(entries: Sequence[_ParsedRoomRow], parser: _RoomRowParser) -> Sequence[Room]:
     """Merge duplicate rooms, combining the faculties to which their rows restrict them.
 
     If any room name occurs in several buildings, all names are prefixed with their building.
@@ -261,7 +261,7 @@ def _merge_duplicate_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) 
     if shared_name is not None:
         parser.notes.add("numbers", repr(shared_name))
         entries = [
-            _RoomRow(row, room._replace(id=prefix_with_building(room.building, room.id))) for row, room in entries
+            _ParsedRoomRow(row, room._replace(id=prefix_with_building(room.building, room.id))) for row, room in entries
         ]
     variants: dict[str, dict[Room, list[Row]]] = {}
     owners: dict[str, set[OwningFaculty]] = {}

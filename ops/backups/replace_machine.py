@@ -29,7 +29,7 @@ from ops.config.application_lookup import principal_kinds
 from ops.config.certificate import load_certificate
 from ops.config.directory import load_next_start_config
 from ops.config.local_servers import is_local_host
-from ops.config.machines import Machine, find_machine, list_machines
+from ops.config.machines import ClusterMachine, find_machine, list_machines
 from ops.log.program_ids import read_program_ids
 from ops.log.reader import local_log_directories
 from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
@@ -167,7 +167,7 @@ def _list_or_revoke_grants(config: ClusterConfig, directory: Path, name: str, *,
         click.echo(f"  {grant.describe()}")
 
 
-def _warn_of_certificate(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:
+def _warn_of_certificate(config: ClusterConfig, machine: ClusterMachine, *, compromised: bool) -> None:
     """Warn if the new machine needs another certificate. A certificate must not delay the replacement of a server."""
     if config.web.certificate is None or config.web.key is None or not machine.servers:
         return
@@ -179,7 +179,7 @@ def _warn_of_certificate(config: ClusterConfig, machine: Machine, *, compromised
         echo(f"warning: the new web interface cannot start with this machine's certificate: {error}", err=True)
 
 
-def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:
+def _check_replaceable(config: ClusterConfig, machine: ClusterMachine, *, compromised: bool) -> None:
     restore_advice = "run `aulario backup --final` here, and restore that backup to all machines"
     if is_local_host(machine.host) and any(server.data.exists() for server in machine.servers):
         raise CommandExit(f"this is machine {machine.name}; run this command on another server's machine", REFUSED)

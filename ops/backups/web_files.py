@@ -21,7 +21,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
-from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
+from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
 from ops.cluster.grants.store import GrantStore
 from ops.config.directory import write_file_atomically
 from ops.log.backup_directory import LOG, WEB
@@ -66,8 +66,8 @@ class WebBackup(Struct):
 class RestoredGrants(NamedTuple):
     """The feeds that a restore kept, and the links and tokens that it ended. `is_known` is false for an old backup."""
 
-    feeds: list[Grant]
-    links: list[Grant]
+    feeds: list[AccessGrant]
+    links: list[AccessGrant]
     tokens: list[_Token]
     is_known: bool
 
@@ -150,11 +150,11 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     return RestoredGrants(kept, links, web.tokens if web else logged_tokens, web is not None or latest.is_active)
 
 
-def _feeds_in_backup(web: WebBackup | None, latest: Directory) -> list[Grant]:
+def _feeds_in_backup(web: WebBackup | None, latest: Directory) -> list[AccessGrant]:
     """Return the feeds of `web.json` and of the backup's log, including revoked ones."""
     feeds = {}
     for saved in web.feeds if web else ():
-        feeds[grant_id_of(saved.hash)] = Grant(FEED, saved.hash, saved.name, saved.created_us, subject=saved.kind)
+        feeds[grant_id_of(saved.hash)] = AccessGrant(FEED, saved.hash, saved.name, saved.created_us, subject=saved.kind)
     feeds |= {grant.id: grant_from_log(grant) for grant in latest.grants.values() if grant.kind == FEED}
     return list(feeds.values())
 

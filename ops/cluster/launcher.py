@@ -47,7 +47,7 @@ from ops.config.directory import (
     write_process_ids,
     write_running_config,
 )
-from ops.config.machines import Machine, machine_of_directory
+from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 
@@ -68,7 +68,7 @@ class RunningCluster(NamedTuple):
     supervisor: Supervisor
     ready: dict[str, Any]
     failed_processes: Sequence[str] = ()
-    machine: Machine | None = None
+    machine: ClusterMachine | None = None
 
 
 @contextmanager

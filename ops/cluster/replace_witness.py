@@ -17,7 +17,7 @@ from nodes.rooms.faculty import program_registry
 from ops.cluster.machines.bundle_contents import copy_public_keys, copy_settings, machine_principals
 from ops.config.application_lookup import principal_kinds
 from ops.config.directory import config_path, load_next_start_config
-from ops.config.machines import MACHINE_FILE, Machine, list_machines
+from ops.config.machines import MACHINE_FILE, ClusterMachine, list_machines
 from ops.log.program_ids import create_program_registry, read_program_ids
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
@@ -94,7 +94,7 @@ def _require_stopped_servers(config: ClusterConfig, directory: Path) -> list[Ser
     return local_servers
 
 
-def _create_replacement_directory(new: Path, config: ClusterConfig, directory: Path, machine: Machine) -> None:
+def _create_replacement_directory(new: Path, config: ClusterConfig, directory: Path, machine: ClusterMachine) -> None:
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
     new.mkdir(mode=0o700, parents=True, exist_ok=True)
     copy_public_keys(config.keys, new / "keys")
@@ -104,7 +104,7 @@ def _create_replacement_directory(new: Path, config: ClusterConfig, directory: P
         (new / MACHINE_FILE).unlink()
 
 
-def _save_program_ids(data: Path, new_config: ClusterConfig, machine: Machine) -> None:
+def _save_program_ids(data: Path, new_config: ClusterConfig, machine: ClusterMachine) -> None:
     """Give the new faculties the program ids in a log, unless another server's log had more."""
     program_ids = read_program_ids(data)
     for lost_faculty in machine.faculties:

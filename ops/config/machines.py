@@ -17,7 +17,7 @@ MACHINE_FILE: Final = "machine"
 """The file in which `aulario join` records which machine a cluster directory belongs to."""
 
 
-class Machine(NamedTuple):
+class ClusterMachine(NamedTuple):
     """A host and the processes that run on it. It is named after its first process, such as `a` or `witness`."""
 
     name: str
@@ -44,7 +44,7 @@ class Machine(NamedTuple):
         return " and ".join(parts)
 
 
-def list_machines(config: ClusterConfig) -> list[Machine]:
+def list_machines(config: ClusterConfig) -> list[ClusterMachine]:
     """Return a cluster's machines, those with servers first."""
     witness_host = _endpoint_host(config.witness.endpoint) if config.engine is None else None
     names_by_host: dict[str, str] = {}
@@ -59,11 +59,11 @@ def list_machines(config: ClusterConfig) -> list[Machine]:
     for host, name in names_by_host.items():
         servers = tuple(server for server in config.servers if _endpoint_host(server.requests) == host)
         faculties = tuple(faculty for faculty in config.faculties if _endpoint_host(faculty.endpoint) == host)
-        machines.append(Machine(name, host, servers, host == witness_host, faculties))
+        machines.append(ClusterMachine(name, host, servers, host == witness_host, faculties))
     return machines
 
 
-def find_machine(config: ClusterConfig, name: str) -> Machine:
+def find_machine(config: ClusterConfig, name: str) -> ClusterMachine:
     """Return the machine with this name. Raise ConfigError if there is none."""
     machines = {machine.name: machine for machine in list_machines(config)}
     if name not in machines:
@@ -71,7 +71,7 @@ def find_machine(config: ClusterConfig, name: str) -> Machine:
     return machines[name]
 
 
-def machine_of_directory(directory: Path, config: ClusterConfig) -> Machine | None:
+def machine_of_directory(directory: Path, config: ClusterConfig) -> ClusterMachine | None:
     """Return the machine that `directory` belongs to, or None if `aulario join` did not create it."""
     try:
         name = (directory / MACHINE_FILE).read_text(encoding="utf-8").strip()

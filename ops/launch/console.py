@@ -18,7 +18,7 @@ import click
 
 from nodes.config.cluster import CHAT
 from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command, grafana_prerequisites
-from ops.config.machines import Machine
+from ops.config.machines import ClusterMachine
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import format_count
 from ops.terminal.time_zone import local_datetime
@@ -39,7 +39,7 @@ def print_ready_cluster(ready_status: Mapping[str, Any], directory: Path) -> Non
     _print_links(ready_status, width)
 
 
-def print_started_machine(machine: Machine, status: Mapping[str, Any], directory: Path) -> None:
+def print_started_machine(machine: ClusterMachine, status: Mapping[str, Any], directory: Path) -> None:
     """Print the processes and links of a joined machine. Its cluster may still be waiting for other machines."""
     command = pasteable_command("status", [], "--wait", pasteable_option("--dir", directory))
     echo(f"started: {machine.description} on {machine.host}; check the whole cluster with `{command}`")

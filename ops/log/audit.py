@@ -21,7 +21,7 @@ from es.log.verify import verify_in_child
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from ops.config.local_servers import belongs_on_this_machine, remote_host_of_unused_copy
-from ops.config.machines import Machine, machine_of_directory
+from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.log.backup_directory import check_backup_is_complete
 from ops.log.reader import (
     LOG_DIRECTORY,
@@ -182,7 +182,7 @@ def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
 
 
 def _local_and_remote_servers(
-    config: ClusterConfig, machine: Machine | None, cluster_text: str
+    config: ClusterConfig, machine: ClusterMachine | None, cluster_text: str
 ) -> tuple[list[ServerConfig], dict[str, str]]:
     """Return the local servers, and a message for each remote server by name. Raise CommandExit if none is local."""
     local_servers = list(filter(belongs_on_this_machine, config.servers) if machine is None else machine.servers)

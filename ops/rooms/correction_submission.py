@@ -21,7 +21,7 @@ from ops.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
-from ops.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run, requests_rejected_by
+from ops.services.correction_effects import BookingCommand, DryRunResult, applied_effects, dry_run, requests_rejected_by
 from ops.services.corrections import find_concurrent_changes
 from ops.services.effect_records import effects_to_json
 from ops.services.server_requests import command_to_request
@@ -134,7 +134,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
     )
 
 
-def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRun:
+def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRunResult:
     """Dry-run a command on the newest local log."""
     state = Fold([create_configured_machine(cluster.load_configuration())])
     return query_longest_log(cluster, state, partial(dry_run, command=command, now=current_moment()), quiet=True)

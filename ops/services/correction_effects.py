@@ -38,7 +38,7 @@ BookingCommand: TypeAlias = CorrectPlacements | Release | SetTermDates
 """A command that can add, move or remove meetings of existing bookings."""
 
 
-class DryRun(NamedTuple):
+class DryRunResult(NamedTuple):
     """The reply that a command would get, its effects, and the rooms that are free whenever a section would have none.
 
     The servers did not choose those rooms because they are too small or lack a feature, but a user may accept one.
@@ -54,7 +54,7 @@ class DryRun(NamedTuple):
         return self.answer if isinstance(self.answer, Result) and self.answer.code != RELEASED else None
 
 
-def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> DryRun:
+def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> DryRunResult:
     """Try a command on `state`. This may change it, so it must be a copy that the caller has rebuilt from the log."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
@@ -66,7 +66,7 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
     ]
     unplaced_by_section = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
     if not unplaced_by_section or not isinstance(command, CorrectPlacements):
-        return DryRun(answer, effects, {}, rejected_requests)
+        return DryRunResult(answer, effects, {}, rejected_requests)
     if isinstance(decision := machine.decide_at(command, 0, now), Accepted):
         for seq, event in enumerate(decision.events, start=state.seq + 1):
             machine.evolve(event, seq, 0)
@@ -80,7 +80,7 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
         rooms = (catalog.rooms[position] for position in positions_in(free_mask))
         usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)
         alternatives[faculty_id, transaction_id] = usable[:ALTERNATIVES_MAX]
-    return DryRun(answer, effects, alternatives, rejected_requests)
+    return DryRunResult(answer, effects, alternatives, rejected_requests)
 
 
 def applied_effects(
@@ -111,7 +111,7 @@ def _sections_always_reported(command: BookingCommand) -> set[SectionKey]:
     return searches | {amendment[:2] for amendment in command.amendments}
 
 
-def require_previewed_outcome(command: CorrectPlacements, preview: DryRun) -> CorrectPlacements:
+def require_previewed_outcome(command: CorrectPlacements, preview: DryRunResult) -> CorrectPlacements:
     """Return the correction with the results of its dry run, so that the servers apply exactly that or nothing."""
     assert isinstance(preview.answer, TermChangeResult), "a refused correction has no results"
     if command.exact:

@@ -37,7 +37,7 @@ CELL_LINES_MAX: Final = 3
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\d \d\d:[\d:.]+")
 
 
-class _Column:
+class _ListingColumn:
     def __init__(self, name: str, cells: list[str]) -> None:
         self.name = name
         self.cells = cells
@@ -85,10 +85,10 @@ def print_compact_table(
 
 def _extract_heading_columns(
     rows: Sequence[Mapping[str, Any]], names: Sequence[str], keep: Collection[str]
-) -> tuple[list[str], list[_Column]]:
+) -> tuple[list[str], list[_ListingColumn]]:
     """Return the phrases of the heading, and the columns that remain in the table."""
     if not rows:
-        return [], [_Column(name, []) for name in names if name in keep]
+        return [], [_ListingColumn(name, []) for name in names if name in keep]
     heading, varying = [], {}
     for name in names:
         cells = [cell_text(row.get(name)) or EMPTY_CELL for row in rows]
@@ -107,10 +107,12 @@ def _extract_heading_columns(
         heading.append(f"date {dates.pop()}")
         for name in timestamps:
             varying[name] = [cell.split()[-1] for cell in varying[name]]
-    return heading, [_Column(name, cells) for name, cells in varying.items()]
+    return heading, [_ListingColumn(name, cells) for name, cells in varying.items()]
 
 
-def _columns_that_fit(columns: Sequence[_Column], optional_columns: Sequence[str], width: int) -> list[_Column]:
+def _columns_that_fit(
+    columns: Sequence[_ListingColumn], optional_columns: Sequence[str], width: int
+) -> list[_ListingColumn]:
     """Return the required columns and the optional ones that fit. The last to fit may be narrowed."""
     by_name = {column.name: column for column in columns}
     chosen_columns = [column for column in columns if column.name not in optional_columns]
@@ -123,11 +125,11 @@ def _columns_that_fit(columns: Sequence[_Column], optional_columns: Sequence[str
     return [column for column in columns if column in chosen_columns]
 
 
-def _print_header_and_rows(columns: Sequence[_Column], width: int) -> int:
+def _print_header_and_rows(columns: Sequence[_ListingColumn], width: int) -> int:
     """Print the header and the rows. Return the number of truncated rows."""
     while line_width([column.width for column in columns]) > width:
         shrinkable = [column for column in columns if column.width > column.minimum_width]
-        min(shrinkable, key=_Column.narrowing_cost).width -= 1
+        min(shrinkable, key=_ListingColumn.narrowing_cost).width -= 1
     widths = [column.width for column in columns]
     print_header(align_row_lines([[column.name] for column in columns], widths), line_width(widths))
     lines, truncated_rows = [], 0

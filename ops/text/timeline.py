@@ -13,7 +13,7 @@ from ops.text.requests import request_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.moment import Moment
-from projections.rooms.history.booking import DISMISSED, Step
+from projections.rooms.history.booking import DISMISSED, BookingStep
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.effects import net_effect
 from projections.rooms.queries.request_schedules import schedule_of_booking
@@ -27,7 +27,7 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def step_in_words(step: Step, translate: Translations, now: Moment | None = None) -> list[str]:
+def step_in_words(step: BookingStep, translate: Translations, now: Moment | None = None) -> list[str]:
     """Return phrases for what a step changed, such as `Nogal 101 instead of Ceiba 102, October 14 to 23`.
 
     With `now`, they leave out the meetings that have ended by then.
@@ -50,7 +50,7 @@ def step_in_words(step: Step, translate: Translations, now: Moment | None = None
     return [translate(key, rooms=text or translate("effects.no_room"))]
 
 
-def step_sentences(step: Step, translate: Translations, now: Moment | None = None) -> list[str]:
+def step_sentences(step: BookingStep, translate: Translations, now: Moment | None = None) -> list[str]:
     """Return `step_in_words` with capital letters, except where a phrase begins with the name of a room."""
     room_names = step.after.term.catalog_at(step.seq).names(sum(step.after.rooms, ()))
     phrases = step_in_words(step, translate, now)

@@ -43,7 +43,7 @@ from nodes.keys.public_keys import KeysError, file_name, is_principal_revoked, l
 from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, faculty, program
 from ops.cluster.grants.log import GrantLog
-from ops.cluster.grants.model import LINK, ROLES, Grant, hash_secret, now_us
+from ops.cluster.grants.model import LINK, ROLES, AccessGrant, hash_secret, now_us
 from ops.cluster.grants.store import SESSION_PREFIX, SIGNED_OUT, GrantStore
 from ops.cluster.sign_in_codes import (
     hash_sign_in_code,
@@ -82,7 +82,7 @@ class SignedInUser(NamedTuple):
     identities: tuple[Principal, ...]
     name: str | None = None
     other_keys: tuple[tuple[Principal, str], ...] = ()
-    grant: Grant | None = None
+    grant: AccessGrant | None = None
     code_hash: str = ""
 
     @property
@@ -167,7 +167,7 @@ class UserSessions:
         """
         keys = self.key_fingerprints_for(identities, creator)
         code = random_code(_LINK_LETTERS)
-        link = Grant(LINK, hash_sign_in_code(code), name, now_us(), keys)
+        link = AccessGrant(LINK, hash_sign_in_code(code), name, now_us(), keys)
         if creator is None:
             self.grants.create(link)
             return code
@@ -243,14 +243,14 @@ class UserSessions:
         except BadData:
             return None
 
-    def _link_of_signed_cookie(self, cookie: str) -> Grant | None:
+    def _link_of_signed_cookie(self, cookie: str) -> AccessGrant | None:
         link_hash = self._signed_link_hash(cookie)
         link = None if link_hash is None else self.grants.find(LINK, link_hash)
         if link is not None:
             self.grants.queue_cookie_for_logging(link, cookie)
         return link
 
-    def _user_for_link(self, link: Grant) -> SignedInUser:
+    def _user_for_link(self, link: AccessGrant) -> SignedInUser:
         owner, fingerprint = next(iter(link.keys.items()))
         speaks_as = self._with_implied_roles(link.principals)
         return SignedInUser(owner, fingerprint, speaks_as, grant=link, code_hash=link.hash)

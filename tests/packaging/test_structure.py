@@ -36,7 +36,9 @@ def test_no_modules_import_each_other_in_a_cycle(modules) -> None:
     assert set(graph.static_order()) > {"es.codec", "ops.cli"}  # raises CycleError, which names the cycle
 
 
-def test_at_most_25_class_names_are_defined_more_than_once(modules) -> None:
-    names = Counter(node.name for tree in modules.values() for node in tree.body if isinstance(node, ast.ClassDef))
-    repeated = sorted(name for name, count in names.items() if count > 1)
-    assert len(repeated) <= 25, repeated
+def test_no_private_class_shares_its_name(modules) -> None:
+    """Two released classes have each of these names: public ones, or schemas of the HTTP API."""
+    released = ("Amendment", "Event", "Hold", "Move", "Receipt", "Register", "RoomChange", "RoomChanges", "Section")
+    classes = (node for tree in modules.values() for node in ast.walk(tree) if isinstance(node, ast.ClassDef))
+    counts = Counter(node.name.lstrip("_") for node in classes)
+    assert {name: count for name, count in counts.items() if count > 1} == dict.fromkeys(released, 2)

@@ -190,8 +190,8 @@ MUTANTS = {
         (Term, "set_calendar", lambda self, calendar, _: setattr(self.timetable, "calendar", calendar)),
     ],
     "amended times are not checked": [
-        (corrections._Correction, "_apply_amendment", lambda *_: None),
-        (corrections._Correction, "_verify_event", lambda *_: None),
+        (corrections._CorrectionAttempt, "_apply_amendment", lambda *_: None),
+        (corrections._CorrectionAttempt, "_verify_event", lambda *_: None),
     ],
     "extra rooms are added": [(requested_changes, "_granted_room_count", lambda _: 9)],
     "a faculty takes kept rooms": [(requested_changes, "is_operator", lambda _: True)],

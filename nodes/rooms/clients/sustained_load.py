@@ -167,7 +167,7 @@ class SustainedLoad:
             for number in range(programs)
         ]
         self._clients += [
-            _DirectClient(load, config, FIRST_CLIENT_ID + number, list(Encoding)[number % 2], window)
+            _DirectLoadClient(load, config, FIRST_CLIENT_ID + number, list(Encoding)[number % 2], window)
             for number in range(clients)
         ]
         self._failure: Exception | None = None
@@ -299,7 +299,7 @@ class _LoadTransaction:
     sent_us: int = 0
 
 
-class _DirectClient:
+class _DirectLoadClient:
     """A load client that bypasses the faculties, sending batched requests to the active server over a DEALER socket."""
 
     def __init__(

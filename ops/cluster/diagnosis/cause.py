@@ -14,7 +14,7 @@ class Text:
         self.fields = fields
 
 
-class Cause(NamedTuple):
+class DetectedCause(NamedTuple):
     """A problem and its remedy.
 
     problem              its key is the cause's `code` in JSON

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from nodes.keys.allow_list import PROCESS_KINDS
-from ops.cluster.diagnosis.cause import Cause, Text, abbreviate_list
+from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
@@ -16,7 +16,7 @@ ALLOW_LISTS: Final = "allow-lists"
 _CONNECTION_SETTINGS: Final = ("security", "servers", "witness")
 
 
-def find_rejected_keys(cluster: Observations) -> Iterator[Cause]:
+def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each machine that uses a revoked key, and for each that has not allowed a new key yet."""
     # The observer's files stand in for processes of its machine that are stopped, or too old to report their keys.
     reports = [(cluster.observer["machine"], cluster.observer)]
@@ -51,7 +51,7 @@ def find_rejected_keys(cluster: Observations) -> Iterator[Cause]:
         else:
             problem = Text("revoked_key", process=labels[0])
             step = Text("rotate_key", principal=labels[0].replace("-", ":", 1), option=option)
-        yield Cause(problem, machine, [step], explained_processes=[ALLOW_LISTS, *cluster.processes_on(machine)])
+        yield DetectedCause(problem, machine, [step], explained_processes=[ALLOW_LISTS, *cluster.processes_on(machine)])
 
     for rejecting_machine, keys in unknown_by_machine.items():
         # A key that any machine has revoked must not be allowed on another.
@@ -60,34 +60,36 @@ def find_rejected_keys(cluster: Observations) -> Iterator[Cause]:
             step = Text("allow_key", machine=machine, file=f"{labels[0]}.{keys[labels[0]]}.toml", option=option)
             is_warning = rejecting_machine is None  # the observer is no machine of the cluster
             explains = [] if is_warning else [ALLOW_LISTS, *labels]
-            yield Cause(problem, rejecting_machine, [step], explains, is_warning=is_warning)
+            yield DetectedCause(problem, rejecting_machine, [step], explains, is_warning=is_warning)
 
 
-def find_different_settings(cluster: Observations) -> Iterator[Cause]:
+def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
     for machine, (labels, settings) in _find_outliers(cluster, "configuration_digests").items():
         problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
         restart = "restart_later" if cluster.must_keep_running(labels) else "restart"
         step = [Text("correct_settings"), Text(restart, processes=abbreviate_list(labels))]
         blocks = _has_blocked_link(cluster, labels) and any(name in _CONNECTION_SETTINGS for name in settings)
-        yield Cause(problem, machine, step, labels if blocks else (), symptom_of=labels, is_warning=not blocks)
+        yield DetectedCause(problem, machine, step, labels if blocks else (), symptom_of=labels, is_warning=not blocks)
 
 
-def find_different_allow_lists(cluster: Observations) -> Iterator[Cause]:
+def find_different_allow_lists(cluster: Observations) -> Iterator[DetectedCause]:
     for machine, (labels, kinds) in _find_outliers(cluster, "key_digests").items():
         problem = Text("keys_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(kinds))
         step = [Text("compare_keys", option=cluster.observer["cluster_option"])]
         blocks = _has_blocked_link(cluster, labels) and any(kind in PROCESS_KINDS for kind in kinds)
-        yield Cause(problem, None, step, labels if blocks else (), symptom_of=[ALLOW_LISTS], is_warning=not blocks)
+        yield DetectedCause(
+            problem, None, step, labels if blocks else (), symptom_of=[ALLOW_LISTS], is_warning=not blocks
+        )
 
 
-def find_unfinished_upgrade(cluster: Observations) -> Iterator[Cause]:
+def find_unfinished_upgrade(cluster: Observations) -> Iterator[DetectedCause]:
     if cluster.primary is None:
         return
     level = cluster.servers[cluster.primary].get("format_level")  # a chat and earlier releases report none
     if level is not None and level < NEWEST_LEVEL:
         step = Text("finish_upgrade", option=cluster.observer["cluster_option"])
         problem = Text("upgrade_unfinished", level=level, newest=NEWEST_LEVEL)
-        yield Cause(problem, cluster.machine_of[cluster.primary], [step], is_warning=True)
+        yield DetectedCause(problem, cluster.machine_of[cluster.primary], [step], is_warning=True)
 
 
 def _has_blocked_link(cluster: Observations, labels: Collection[str]) -> bool:

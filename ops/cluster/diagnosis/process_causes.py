@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from ops.cluster.diagnosis.cause import Cause, Text, abbreviate_list
+from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import BlockedLink, Observations
 from ops.config.machines import WITNESS
 
@@ -15,16 +15,16 @@ FREE_PERCENT_MIN: Final = 5
 CERTIFICATE_WARNING_S: Final = 14 * 24 * 3600
 
 
-def find_used_ports(cluster: Observations) -> Iterator[Cause]:
+def find_used_ports(cluster: Observations) -> Iterator[DetectedCause]:
     for label, process in cluster.processes.items():
         if process["foreign"] is not None:
             problem = Text("port_in_use", process=label, other=process["foreign"], url=process["http"])
-            yield Cause(
+            yield DetectedCause(
                 problem, cluster.machine_of[label], [Text("free_port", process=label)], explained_processes=[label]
             )
 
 
-def find_full_disks(cluster: Observations) -> Iterator[Cause]:
+def find_full_disks(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each machine that cannot write, or whose disk is nearly full."""
     for machine in cluster.hosts:
         labels = cluster.processes_on(machine)
@@ -41,16 +41,16 @@ def find_full_disks(cluster: Observations) -> Iterator[Cause]:
                 label for label in labels if label in cluster.missing_processes - cluster.connected_processes
             ]:
                 step.append(_step_to_start(cluster, stopped))
-            yield Cause(problem, machine, step, explained_processes=stopped)
+            yield DetectedCause(problem, machine, step, explained_processes=stopped)
         elif filling := [disk for disk in disks if disk["free_bytes"] * 100 < disk["bytes"] * FREE_PERCENT_MIN]:
             disk = filling[0]
             problem = Text(
                 "disk_filling", machine=machine, free=disk["free_bytes"] // 10**6, size=disk["bytes"] // 10**6
             )
-            yield Cause(problem, machine, [Text("free_space", path=disk["path"])], is_warning=True)
+            yield DetectedCause(problem, machine, [Text("free_space", path=disk["path"])], is_warning=True)
 
 
-def find_certificate_problems(cluster: Observations) -> Iterator[Cause]:
+def find_certificate_problems(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a warning for each web interface whose certificate needs renewal, or whose renewed files are unusable."""
     for label, process in cluster.processes.items():
         if not (certificate := process.get("certificate")):
@@ -59,13 +59,13 @@ def find_certificate_problems(cluster: Observations) -> Iterator[Cause]:
         step = [Text("replace_certificate", path=certificate["path"], key_path=certificate["key_path"])]
         if certificate["error"]:
             problem = Text("certificate_unusable", process=label, reason=certificate["error"].partition(";")[0])
-            yield Cause(problem, machine, step, is_warning=True)
+            yield DetectedCause(problem, machine, step, is_warning=True)
         if certificate["expires_in_s"] < CERTIFICATE_WARNING_S:
             code = "certificate_expired" if certificate["expires_in_s"] < 0 else "certificate_expiring"
-            yield Cause(Text(code, process=label, day=day), machine, step, is_warning=True)
+            yield DetectedCause(Text(code, process=label, day=day), machine, step, is_warning=True)
 
 
-def find_missing_processes(cluster: Observations) -> Iterator[Cause]:
+def find_missing_processes(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each machine on which a process does not answer."""
     missing = cluster.group_by_machine(
         label for label in cluster.missing_processes if not cluster.processes[label]["foreign"]
@@ -88,7 +88,7 @@ def find_missing_processes(cluster: Observations) -> Iterator[Cause]:
         else:
             down_machines.append(machine)
             continue
-        yield Cause(problem, machine, [step], explained_processes=labels, symptom_of=labels)
+        yield DetectedCause(problem, machine, [step], explained_processes=labels, symptom_of=labels)
 
     is_alone = cluster.hosts.keys() - set(down_machines) == {cluster.observer["machine"]}
     for machine in down_machines:
@@ -101,11 +101,11 @@ def find_missing_processes(cluster: Observations) -> Iterator[Cause]:
             problem = Text("isolated", machines=", ".join(down_machines))
             all_labels = [label for name in down_machines for label in missing[name]]
             steps = [Text("check_own_network"), Text("if_lost_see_guide")]
-            yield Cause(problem, cluster.observer["machine"], steps, explained_processes=all_labels)
+            yield DetectedCause(problem, cluster.observer["machine"], steps, explained_processes=all_labels)
             return
         else:
             steps = [Text("start_machine"), _step_if_lost(cluster, machine, down_machines)]
-        yield Cause(problem, machine, steps, explained_processes=labels, symptom_of=labels)
+        yield DetectedCause(problem, machine, steps, explained_processes=labels, symptom_of=labels)
 
 
 def _step_to_start(cluster: Observations, labels: Sequence[str]) -> Text:
@@ -151,7 +151,7 @@ def _needs_restore(cluster: Observations, lost_machines: Collection[str]) -> boo
     return bool(cluster.in_sync) and cluster.in_sync <= lost_servers
 
 
-def find_blocked_links(cluster: Observations) -> Iterator[Cause]:
+def find_blocked_links(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause for each pair of machines between whose running processes a connection fails."""
     links_by_pair: dict[frozenset[str], list[BlockedLink]] = {}
     for link in cluster.blocked_links:
@@ -163,7 +163,9 @@ def find_blocked_links(cluster: Observations) -> Iterator[Cause]:
         if len({cluster.machine_of[label] for label in targets}) > 1:
             first, second = sorted(pair)
             problem = Text("partition", first=first, second=second)
-            yield Cause(problem, None, [Text("open_both_firewalls")], explained_processes=sources, symptom_of=sources)
+            yield DetectedCause(
+                problem, None, [Text("open_both_firewalls")], explained_processes=sources, symptom_of=sources
+            )
             continue
         endpoints = sorted({endpoint for link in links for endpoint in link.endpoints})
         problem = Text(
@@ -174,6 +176,6 @@ def find_blocked_links(cluster: Observations) -> Iterator[Cause]:
         )
         ports = ", ".join(endpoint.rpartition(":")[2] for endpoint in endpoints)
         step = Text("open_ports", count=len(endpoints), ports=ports, host=cluster.hosts[cluster.machine_of[sources[0]]])
-        yield Cause(
+        yield DetectedCause(
             problem, cluster.machine_of[targets[0]], [step], explained_processes=sources, symptom_of=sources + targets
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from ops.cluster.diagnosis.cause import Cause, Text, abbreviate_list
+from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.digest_status import compare_state_digests
 from ops.config.machines import WITNESS
@@ -14,7 +14,7 @@ SKEW_S_MAX: Final = 5
 """The largest difference between log time and a clock that is not reported. The alert ClockSkew uses the same value."""
 
 
-def find_empty_witness(cluster: Observations) -> Iterator[Cause]:
+def find_empty_witness(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield why the witness has no register: it waits for servers, or it never will get one."""
     if cluster.witness is None or not cluster.is_witness_empty:
         return
@@ -29,15 +29,17 @@ def find_empty_witness(cluster: Observations) -> Iterator[Cause]:
     if lost:
         step = Text("if_lost_see_guide") if cluster.can_commit else Text("restore", option=option)
         problem = Text("witness_unrecoverable", processes=abbreviate_list(lost))
-        yield Cause(problem, server_machine, [step], explained_processes=[WITNESS])
+        yield DetectedCause(problem, server_machine, [step], explained_processes=[WITNESS])
     elif bootstrap["registered"] or any(_rejects_witness(cluster.servers[label], bootstrap) for label in awaited):
         machine = cluster.machine_of[WITNESS]
         has_server = cluster.servers.keys() & cluster.processes_on(machine)
         step = Text("rebuild_witness" if has_server else "replace_witness", machine=machine, option=option)
-        yield Cause(Text("witness_bundle_reused"), server_machine, [step], explained_processes=[WITNESS])
+        yield DetectedCause(Text("witness_bundle_reused"), server_machine, [step], explained_processes=[WITNESS])
     else:
         problem = Text("witness_waiting", processes=abbreviate_list(awaited))
-        yield Cause(problem, None, [Text("wait_for_servers")], explained_processes=[WITNESS], symptom_of=awaited)
+        yield DetectedCause(
+            problem, None, [Text("wait_for_servers")], explained_processes=[WITNESS], symptom_of=awaited
+        )
 
 
 def _rejects_witness(server: Mapping[str, Any], bootstrap: Mapping[str, Any]) -> bool:
@@ -49,21 +51,21 @@ def _rejects_witness(server: Mapping[str, Any], bootstrap: Mapping[str, Any]) ->
     return bool(known_generation > generation or (known_generation == generation and is_other_witness))
 
 
-def find_lost_log(cluster: Observations) -> Iterator[Cause]:
+def find_lost_log(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield a cause if every server that the witness lists as in sync has the same register, yet is not in sync."""
     if cluster.witness is None or cluster.primary is not None or not cluster.in_sync:
         return
     servers = [cluster.servers[label] for label in cluster.in_sync]
     if all(server["ready"] is False and server["epoch"] == cluster.witness["epoch"] for server in servers):
-        yield Cause(Text("log_lost"), None, [Text("restore_directory")], explained_processes=cluster.servers)
+        yield DetectedCause(Text("log_lost"), None, [Text("restore_directory")], explained_processes=cluster.servers)
 
 
-def find_different_states(cluster: Observations) -> Iterator[Cause]:
+def find_different_states(cluster: Observations) -> Iterator[DetectedCause]:
     if compare_state_digests(cluster.status["servers"])["agree"] is False:
-        yield Cause(Text("states_differ"), None, [Text("fix_application")])
+        yield DetectedCause(Text("states_differ"), None, [Text("fix_application")])
 
 
-def find_waiting_servers(cluster: Observations) -> Iterator[Cause]:
+def find_waiting_servers(cluster: Observations) -> Iterator[DetectedCause]:
     for label, server in cluster.servers.items():
         machine = cluster.machine_of[label]
         # A server needs the primary and the witness to get in sync. An election or a commit may need any server.
@@ -72,23 +74,27 @@ def find_waiting_servers(cluster: Observations) -> Iterator[Cause]:
             # The remedy after the semicolon is a guess from one server's view, such as to restart a working primary.
             reason = server["waits_for"] if cluster.witness is None else server["waits_for"].partition(";")[0]
             step = Text("check_nats" if cluster.witness is None else "wait", process=label)
-            yield Cause(Text("waiting", process=label, reason=reason), machine, [step], [label], symptom_of=needed)
+            yield DetectedCause(
+                Text("waiting", process=label, reason=reason), machine, [step], [label], symptom_of=needed
+            )
         elif server["alive"] and cluster.can_commit and label not in cluster.in_sync:
             step = Text("wait", process=label)
-            yield Cause(Text("catching_up", process=label), machine, [step], [label], symptom_of=needed)
+            yield DetectedCause(Text("catching_up", process=label), machine, [step], [label], symptom_of=needed)
 
 
-def find_waiting_interfaces(cluster: Observations) -> Iterator[Cause]:
+def find_waiting_interfaces(cluster: Observations) -> Iterator[DetectedCause]:
     for label, process in cluster.processes.items():
         if process.get("kind") == "web" and process["waits_for"]:
             problem = Text("waiting", process=label, reason=process["waits_for"])
             needed = [f"server-{process['name']}"] if cluster.can_commit else [WITNESS, *cluster.servers]
-            yield Cause(problem, cluster.machine_of[label], [Text("wait", process=label)], symptom_of=[label, *needed])
+            yield DetectedCause(
+                problem, cluster.machine_of[label], [Text("wait", process=label)], symptom_of=[label, *needed]
+            )
 
 
-def find_clock_skew(cluster: Observations) -> Iterator[Cause]:
+def find_clock_skew(cluster: Observations) -> Iterator[DetectedCause]:
     for label, server in cluster.servers.items():
         skew_s = server["clock_skew_s"] or 0
         if abs(skew_s) > SKEW_S_MAX:
             problem = Text("clock_behind" if skew_s > 0 else "clock_ahead", process=label, seconds=round(abs(skew_s)))
-            yield Cause(problem, None, [Text("synchronize_clocks")], is_warning=True)
+            yield DetectedCause(problem, None, [Text("synchronize_clocks")], is_warning=True)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from ops.cluster.diagnosis import mismatch_causes, process_causes, replication_causes
-from ops.cluster.diagnosis.cause import Cause, Text
+from ops.cluster.diagnosis.cause import DetectedCause, Text
 from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.status_polling import why_cluster_not_ready
 from ops.text.translations import Translations
@@ -62,7 +62,7 @@ def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
     has_fault = any(not cause.is_warning for cause in causes)
     if not has_fault and (reason := why_not_ready(status)):
         # The cluster is between two states, for example in a failover.
-        causes.append(Cause(Text("not_ready", reason=reason), None, [Text("repeat_status")]))
+        causes.append(DetectedCause(Text("not_ready", reason=reason), None, [Text("repeat_status")]))
         has_fault = True
     causes.sort(key=lambda cause: cause.is_warning)
 
@@ -98,9 +98,9 @@ def why_not_ready(status: Mapping[str, Any]) -> str | None:
     return None
 
 
-def _separate_causes_from_symptoms(cluster: Observations) -> tuple[list[Cause], list[Cause]]:
-    causes: list[Cause] = []
-    symptoms: list[Cause] = []
+def _separate_causes_from_symptoms(cluster: Observations) -> tuple[list[DetectedCause], list[DetectedCause]]:
+    causes: list[DetectedCause] = []
+    symptoms: list[DetectedCause] = []
     explained: set[str] = set()
     for find_causes in CAUSE_FINDERS:
         found = list(find_causes(cluster))
@@ -129,7 +129,7 @@ def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]
     return AT_RISK, Text("degraded")
 
 
-def _report(cluster: Observations, cause: Cause, translate: Translations) -> ReportedCause:
+def _report(cluster: Observations, cause: DetectedCause, translate: Translations) -> ReportedCause:
     next_step = "; ".join(translate(f"steps.{clause.key}", **clause.fields) for clause in cause.next_step)
     if cause.machine is not None and len(cluster.hosts) > 1:
         next_step = translate("on_machine", machine=cause.machine, host=cluster.hosts[cause.machine], step=next_step)

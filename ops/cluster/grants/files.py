@@ -22,7 +22,7 @@ from urllib.parse import quote, unquote
 
 from nodes.keys.key_file import flush_directory, make_directory, malformed_key_error, parse_fields, read, store
 from nodes.rooms.principals import Principal, principal
-from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
+from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
 from ops.cluster.sign_in_codes import web_directory
 from projections.rooms.domain.attribution import Attribution
 
@@ -37,7 +37,7 @@ class GrantFiles:
     def __init__(self, directory: Path) -> None:
         self._root_directory = web_directory(directory)
 
-    def write(self, grant: Grant) -> None:
+    def write(self, grant: AccessGrant) -> None:
         fields = {"name": quote(grant.name), "created_us": str(grant.created_us)}
         fields["creator"] = quote(grant.creator, safe=":@")
         if grant.kind == FEED:
@@ -46,7 +46,7 @@ class GrantFiles:
             fields["keys"] = " ".join(f"{quote(str(owner), safe=':/*')}={key}" for owner, key in grant.keys.items())
         self._write_file(_FOLDERS[grant.kind], grant.hash, fields)
 
-    def get(self, kind: str, secret_hash: str) -> Grant | None:
+    def get(self, kind: str, secret_hash: str) -> AccessGrant | None:
         path = self._root_directory / _FOLDERS[kind] / secret_hash
         try:
             fields = parse_fields(path, read(path)[1])
@@ -54,7 +54,7 @@ class GrantFiles:
             return None
         try:
             pairs = [] if kind == FEED else [pair.split("=") for pair in fields["keys"].split()]
-            grant = Grant(
+            grant = AccessGrant(
                 kind,
                 secret_hash,
                 name=unquote(fields["name"]),
@@ -77,7 +77,7 @@ class GrantFiles:
         """Return whether a grant of this kind was ever stored on this machine."""
         return (self._root_directory / _FOLDERS[kind]).exists()
 
-    def try_mark_link_used(self, link: Grant) -> bool:
+    def try_mark_link_used(self, link: AccessGrant) -> bool:
         """Record that a link was used. Return False if it already was."""
         folder = self._root_directory / _FOLDERS[LINK]
         try:
@@ -87,7 +87,7 @@ class GrantFiles:
         flush_directory(folder)
         return True
 
-    def delete(self, grant: Grant) -> None:
+    def delete(self, grant: AccessGrant) -> None:
         # The marker goes last: without it, a used link would work again.
         self._delete_file(_FOLDERS[grant.kind], grant.hash)
         self._delete_file(_FOLDERS[grant.kind], f"{grant.hash}.used")

@@ -16,7 +16,7 @@ from nodes.rooms.wire.messages import DirectoryRequest, Receipt
 from nodes.rooms.wire.schema import Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from ops.cluster.grants.model import ChangeRejected, Grant, GrantRefused, NoPrimary
+from ops.cluster.grants.model import AccessGrant, ChangeRejected, GrantRefused, NoPrimary
 from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE
 from projections.rooms.directory import events, grants
 from projections.rooms.directory.commands import INVALID_GRANT
@@ -62,7 +62,7 @@ class GrantLog:
     def wait_for_receipt(self, receipt: Receipt) -> None:
         """Wait until `directory` has a change. A command reads it only once, so it does not wait."""
 
-    def get(self, grant_id: str) -> Grant | None:
+    def get(self, grant_id: str) -> AccessGrant | None:
         logged = self.directory.grants.get(grant_id)
         return None if logged is None else grant_from_log(logged)
 
@@ -82,7 +82,7 @@ class GrantLog:
     def is_key_revoked(self, owner: Principal, fingerprint: str) -> bool:
         return (str(owner), fingerprint) in self.directory.revoked_keys
 
-    def create(self, grant: Grant, by: Attribution | None = None) -> bool:
+    def create(self, grant: AccessGrant, by: Attribution | None = None) -> bool:
         logged = grants.Grant(
             id=grant.id,
             kind=grant.kind,
@@ -98,7 +98,7 @@ class GrantLog:
         )
         return self._send_change_to_primary(events.GrantCreated(logged), by)
 
-    def redeem_link(self, link: Grant) -> bool:
+    def redeem_link(self, link: AccessGrant) -> bool:
         """Log the session of a link that has `used_us` and `session_hash`. Return False if it has another session.
 
         Raises NoPrimary.
@@ -149,8 +149,8 @@ class GrantLog:
         raise ChangeRejected(f"the primary rejected the change: {answer.reason}")
 
 
-def grant_from_log(logged: grants.Grant) -> Grant:
-    return Grant(
+def grant_from_log(logged: grants.Grant) -> AccessGrant:
+    return AccessGrant(
         logged.kind,
         logged.secret_hash,
         logged.name,

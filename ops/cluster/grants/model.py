@@ -37,7 +37,7 @@ class NoPrimary(Exception):
     """No primary confirmed a change that cannot be made on one machine alone."""
 
 
-class Grant(NamedTuple):
+class AccessGrant(NamedTuple):
     """A sign-in link with its session, an API token or a calendar feed.
 
     - `name`: the person, the token's name, or the room, building or program (`subject`) of a feed

@@ -18,7 +18,7 @@ from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError, allowed_directory, file_name
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog
-from ops.cluster.grants.model import FEED, FEED_PATH, LINK, ChangeRejected, Grant, NoPrimary, hash_secret, now_us
+from ops.cluster.grants.model import FEED, FEED_PATH, LINK, AccessGrant, ChangeRejected, NoPrimary, hash_secret, now_us
 from projections.rooms.directory.grants import grant_id_of
 from projections.rooms.domain.attribution import Attribution
 
@@ -31,7 +31,7 @@ SESSION_PREFIX: Final = "session_"
 class NewFeed(NamedTuple):
     """A feed with the path of its URL. `is_shared` is the result of `GrantStore.create`."""
 
-    feed: Grant
+    feed: AccessGrant
     path: str
     is_shared: bool
 
@@ -53,17 +53,17 @@ class GrantStore:
 
     # -- reading
 
-    def find(self, kind: str, secret_hash: str) -> Grant | None:
+    def find(self, kind: str, secret_hash: str) -> AccessGrant | None:
         """Return a grant without its revoked keys, or None if it gives no access."""
         grant = self._find_current_grant(kind, secret_hash)
         return grant if grant is not None and (kind == FEED or grant.keys) else None
 
-    def find_session(self, cookie: str) -> Grant | None:
+    def find_session(self, cookie: str) -> AccessGrant | None:
         """Return the link whose logged session has this cookie, or None if there is none or it has ended."""
         link_hash = self.log.find_link_hash(hash_secret(cookie))
         return None if link_hash is None else self.find(LINK, link_hash)
 
-    def list_valid_grants(self, kind: str | None = None) -> list[Grant]:
+    def list_valid_grants(self, kind: str | None = None) -> list[AccessGrant]:
         """Return the grants that have not expired or been revoked, oldest first. Some may have no keys left."""
         names = (
             self.files.list_kinds_and_hashes()
@@ -72,7 +72,7 @@ class GrantStore:
         grants = [self._find_current_grant(*name) for name in dict.fromkeys(names) if kind in (None, name[0])]
         return sorted(filter(None, grants), key=lambda grant: grant.created_us)
 
-    def grants_created_on_machine(self, machine: str) -> list[Grant]:
+    def grants_created_on_machine(self, machine: str) -> list[AccessGrant]:
         """Return the logged grants that were created on the machine of this server."""
         return [grant for grant in self.list_valid_grants() if grant.machine == machine]
 
@@ -90,7 +90,7 @@ class GrantStore:
             f"{self._allow_list_directory}/{file_name(owner)}.{fingerprint}.toml"
         )  # every request gets here
 
-    def _find_current_grant(self, kind: str, secret_hash: str) -> Grant | None:
+    def _find_current_grant(self, kind: str, secret_hash: str) -> AccessGrant | None:
         grant_id = grant_id_of(secret_hash)
         if self.is_revoked(grant_id):
             return None
@@ -108,7 +108,7 @@ class GrantStore:
 
     # -- changing
 
-    def create(self, grant: Grant, by: Attribution | None = None) -> bool:
+    def create(self, grant: AccessGrant, by: Attribution | None = None) -> bool:
         """Store a new grant, and return whether every machine will accept it.
 
         Raises NoPrimary if `by` has a grant that no primary could check.
@@ -129,10 +129,10 @@ class GrantStore:
     def create_feed(self, subject: str, name: str, creator: str = "", by: Attribution | None = None) -> NewFeed:
         """Create the feed of a room, building or program, like `create`."""
         code = secrets.token_hex(16)
-        feed = Grant(FEED, hash_secret(code), name, now_us(), subject=subject, creator=creator)
+        feed = AccessGrant(FEED, hash_secret(code), name, now_us(), subject=subject, creator=creator)
         return NewFeed(feed, f"{FEED_PATH}{code}.ics", self.create(feed, by))
 
-    def redeem_link(self, link: Grant) -> str | None:
+    def redeem_link(self, link: AccessGrant) -> str | None:
         """Start a link's session in an activated cluster. Return its secret, or None if the link was already used.
 
         Raises NoPrimary: only the primary can rule out that another machine accepts the same link.
@@ -150,14 +150,14 @@ class GrantStore:
             raise
         return secret if is_first else None
 
-    def queue_cookie_for_logging(self, link: Grant, cookie: str) -> None:
+    def queue_cookie_for_logging(self, link: AccessGrant, cookie: str) -> None:
         """Have `forward_to_primary` log the hash of a cookie that only this machine can verify, once the cluster is
         activated.
         """
         if not link.session_hash:
             self._unlogged_cookie_hashes[link.hash] = hash_secret(cookie)
 
-    def revoke(self, grants: Sequence[Grant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
+    def revoke(self, grants: Sequence[AccessGrant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
         """Revoke grants on this machine, and return False if other machines still accept them."""
         send = partial(self.log.revoke, [grant.id for grant in grants], reason, by)
         # Only the primary can check the grant of the person who acts. Other revocations do not wait for it.
@@ -176,11 +176,11 @@ class GrantStore:
 
     # -- moving files into the log
 
-    def is_unlogged(self, grant: Grant) -> bool:
+    def is_unlogged(self, grant: AccessGrant) -> bool:
         """Return whether a grant must be copied to the log before its holder can write."""
         return self.log.is_active and self.log.get(grant.id) is None
 
-    def copy_to_log(self, grant: Grant) -> bool:
+    def copy_to_log(self, grant: AccessGrant) -> bool:
         """Log a grant unless the log has it, so that the primary can check it. Return False if no primary replied."""
         try:
             return not self.is_unlogged(grant) or self.log.create(grant)

@@ -17,12 +17,12 @@ from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from ops.cluster.machines import bundle
 from ops.config.directory import RESTORED_FROM_FILE, config_path
-from ops.config.machines import MACHINE_FILE, Machine, list_machines
+from ops.config.machines import MACHINE_FILE, ClusterMachine, list_machines
 from ops.log.program_ids import ProgramIds
 from ops.terminal.wrapping import echo
 
 
-def machine_principals(machine: Machine, config: ClusterConfig) -> list[Principal]:
+def machine_principals(machine: ClusterMachine, config: ClusterConfig) -> list[Principal]:
     """Return the principals for which a machine has secret keys: its processes, and the users of its commands."""
     owners = [principals.WITNESS] if machine.has_witness else []
     for server in machine.servers:
@@ -42,7 +42,7 @@ def copy_public_keys(keys: Path, target: Path) -> None:
             shutil.copytree(keys / name, target / name, dirs_exist_ok=True)
 
 
-def copy_settings(config: ClusterConfig, directory: Path, machine: Machine, target: Path) -> None:
+def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachine, target: Path) -> None:
     """Copy the configuration, and the files that it names, to the cluster directory `target` of another machine."""
     files = [config.catalog]
     if config.engine is not None and machine.servers:
@@ -65,7 +65,7 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: Machine, targ
             echo(f"note: {path} is outside {directory}; copy it to machine {machine.name} yourself", err=True)
 
 
-def add_program_ids(contents: Path, machine: Machine, program_ids: Mapping[int, ProgramIds]) -> None:
+def add_program_ids(contents: Path, machine: ClusterMachine, program_ids: Mapping[int, ProgramIds]) -> None:
     (contents / bundle.PROGRAMS).mkdir()
     for faculty in machine.faculties:
         text = json.dumps(program_ids.get(faculty.id, {}))
@@ -74,7 +74,7 @@ def add_program_ids(contents: Path, machine: Machine, program_ids: Mapping[int, 
 
 def write_bundles(
     config: ClusterConfig, directory: Path, output: Path, program_ids: Mapping[int, ProgramIds]
-) -> dict[Path, Machine]:
+) -> dict[Path, ClusterMachine]:
     """Write a bundle with new keys for each machine of the new or restored cluster in `directory`.
 
     If the preferred server has a log there, it goes into that server's bundle, with the web interface's files.
@@ -105,7 +105,7 @@ def write_bundles(
     return bundles
 
 
-def print_bundles(bundles: Mapping[Path, Machine]) -> None:
+def print_bundles(bundles: Mapping[Path, ClusterMachine]) -> None:
     """List bundles, and the commands that use them."""
     for path, machine in bundles.items():
         echo(f"{path}: for {machine.host}, which runs {machine.description}")

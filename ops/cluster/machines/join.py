@@ -21,7 +21,7 @@ from ops.cluster.machines import bundle
 from ops.cluster.systemd_units import write_units
 from ops.config.directory import config_path
 from ops.config.local_servers import is_local_host
-from ops.config.machines import Machine, machine_of_directory
+from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.config.sample_faculties import sample_faculty_names
 from ops.log.copying import restore_log
 from ops.log.program_ids import create_program_registry
@@ -98,7 +98,7 @@ def _require_empty_directory(directory: Path) -> None:
         )
 
 
-def _check_address_is_local(path: Path, machine: Machine) -> None:
+def _check_address_is_local(path: Path, machine: ClusterMachine) -> None:
     if not is_local_host(machine.host):
         raise CommandExit(
             f"{path} is for machine {machine.name} at {machine.host}, which is not an address of this machine; "
@@ -113,7 +113,7 @@ def _check_address_is_local(path: Path, machine: Machine) -> None:
         )
 
 
-def _install_bundle(contents: Path, config: ClusterConfig, machine: Machine, directory: Path) -> None:
+def _install_bundle(contents: Path, config: ClusterConfig, machine: ClusterMachine, directory: Path) -> None:
     """Create the directories of a machine. The configuration comes last, so an interrupted join cannot be started."""
     settings = config_path(contents / bundle.CLUSTER).rename(config_path(contents))
     shutil.copytree(contents / bundle.CLUSTER, directory, copy_function=_copy_durably, dirs_exist_ok=True)

@@ -24,7 +24,7 @@ BAR_WIDTH_MAX: Final = 70
 TICKS_ABOUT: Final = 5
 
 
-class Series(NamedTuple):
+class ChartSeries(NamedTuple):
     """A named series of (x, y) points. A y value of None leaves a gap in a line."""
 
     name: str
@@ -80,21 +80,21 @@ def _logarithmic_ticks(low: float, high: float) -> list[float]:
 
 
 def render_line_chart(
-    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False
+    series: Sequence[ChartSeries], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False
 ) -> str:
     """Render a line chart, or return an empty string if there is no data."""
     return _render_plot(series, x_label, y_label, log_x=log_x, log_y=log_y, markers=(), as_dots=False)
 
 
 def render_scatter_plot(
-    series: Sequence[Series], x_label: str, y_label: str, markers: Sequence[AxisMarker], *, log_y: bool = False
+    series: Sequence[ChartSeries], x_label: str, y_label: str, markers: Sequence[AxisMarker], *, log_y: bool = False
 ) -> str:
     """Render a scatter plot with vertical markers, or return an empty string if there is no data."""
     return _render_plot(series, x_label, y_label, log_x=False, log_y=log_y, markers=markers, as_dots=True)
 
 
 def _render_plot(
-    series: Sequence[Series],
+    series: Sequence[ChartSeries],
     x_label: str,
     y_label: str,
     *,
@@ -158,7 +158,7 @@ def _series_stroke_attributes(number: int) -> str:
     return f'fill="none" stroke="{_series_color(number)}" stroke-width="2" stroke-dasharray="{dash}"'
 
 
-def render_stacked_bars(names: Sequence[str], parts_of: Sequence[Series], y_label: str) -> str:
+def render_stacked_bars(names: Sequence[str], parts_of: Sequence[ChartSeries], y_label: str) -> str:
     """Render one stacked bar per name.
 
     The y value of a series' n-th point is its segment of the n-th bar. There can be at most one series per color in

@@ -8,7 +8,7 @@ from html import escape
 from typing import Any, Final
 
 from ops.lab.report import tables
-from ops.lab.report.charts import AxisMarker, Series, render_line_chart, render_scatter_plot, render_stacked_bars
+from ops.lab.report.charts import AxisMarker, ChartSeries, render_line_chart, render_scatter_plot, render_stacked_bars
 from ops.lab.report.tables import ReportTable, Words, workload_name
 from ops.lab.report.usage_series import FACULTIES, usage_time_series
 
@@ -104,7 +104,9 @@ def _render_latency_table(figures: Plain, words: Words) -> str:
             words[f"distribution_{measured_by}"],
             render_line_chart(
                 [
-                    Series(workload_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)])
+                    ChartSeries(
+                        workload_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)]
+                    )
                     for load in figures["loads"]
                     if (distribution := load["distribution"][measured_by])
                 ],
@@ -150,7 +152,7 @@ def _render_failover_timeline(primary_kill: Plain, words: Words) -> str:
     """Render a scatter plot of each request's duration against its start time since the primary was killed."""
     patterns = sorted({pattern for _, _, pattern in primary_kill["timeline"]})
     series = [
-        Series(
+        ChartSeries(
             words[pattern],
             [
                 (began_ms, max(took_ms, 0.1))
@@ -184,14 +186,14 @@ def _render_stress_section(figures: Plain, words: Words) -> str:
     if not steps:
         return ""
     rate = render_line_chart(
-        [Series(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
+        [ChartSeries(words["per_second"], [(step["in_flight"], step["per_second"]) for step in steps])],
         words["programs_at_once"],
         words["per_second"],
         log_x=True,
     )
     times = render_line_chart(
         [
-            Series(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
+            ChartSeries(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
             for name in ("p50", "p95", "p99")
         ],
         words["programs_at_once"],
@@ -212,7 +214,7 @@ def _render_resource_usage(figures: Plain, words: Words) -> str:
     charts = []
     for title, values in (("cpu_chart", "cpu_percent"), ("memory_chart", "resident_mb")):
         groups = usage_time_series(figures["usage"], values)
-        series = [Series(words["faculties"] if name == FACULTIES else name, groups[name]) for name in groups]
+        series = [ChartSeries(words["faculties"] if name == FACULTIES else name, groups[name]) for name in groups]
         unit = words[title].rpartition(", ")[2]
         charts.append(_render_figure(words[title], render_line_chart(series, words["since_start"], unit)))
     return (
@@ -231,7 +233,8 @@ def _render_room_charts(figures: Plain, words: Words) -> str:
     charts = []
     for kind in ("classrooms", "labs"):
         parts = [
-            Series(words[state], [(0, _count_rooms_in_state(term[kind], state)) for term in rooms]) for state in STATES
+            ChartSeries(words[state], [(0, _count_rooms_in_state(term[kind], state)) for term in rooms])
+            for state in STATES
         ]
         chart = render_stacked_bars([term["name"] for term in rooms], parts, words["room_count"])
         charts.append(_render_figure(words[kind].capitalize(), chart))

@@ -13,7 +13,7 @@ from ops.cluster.launcher import running_cluster
 from ops.config.directory import prepare_cluster
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scenarios.cases import SCENARIOS
-from ops.lab.scenarios.timeline import Step, Timeline, load_demo_translations
+from ops.lab.scenarios.timeline import ScenarioStep, Timeline, load_demo_translations
 from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.output import JSON, print_json
@@ -33,7 +33,7 @@ class _Narrator:
         if self._is_printing:
             echo(text)
 
-    def print_step(self, step: Step) -> None:
+    def print_step(self, step: ScenarioStep) -> None:
         if self._began_us is None:
             self._began_us = step.wall_us
         seconds = (step.wall_us - self._began_us) / 1e6

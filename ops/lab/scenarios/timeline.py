@@ -29,7 +29,7 @@ def load_demo_translations(language: str) -> Mapping[str, Any]:
     return tomllib.loads(resources.files("ops").joinpath(f"data/demo.{language}.toml").read_text(encoding="utf-8"))
 
 
-class Step(NamedTuple):
+class ScenarioStep(NamedTuple):
     """One thing that happened. `actor` is a kind and an optional id (`server-a`); `name` is a key of the catalog."""
 
     wall_us: int
@@ -41,19 +41,19 @@ class Step(NamedTuple):
 class Timeline:
     """Collect the steps of a scenario, from the moment that it is created. `show` receives each step once."""
 
-    def __init__(self, driver: LoadDriver, directory: Path, show: Callable[[Step], None]) -> None:
-        self.steps: list[Step] = []
+    def __init__(self, driver: LoadDriver, directory: Path, show: Callable[[ScenarioStep], None]) -> None:
+        self.steps: list[ScenarioStep] = []
         self._load_driver = driver
         self._directory = directory
         self._show_step = show
         self._began_us = read_clock().wall_us
-        self._unshown_action_steps: list[Step] = []
+        self._unshown_action_steps: list[ScenarioStep] = []
         self._recorded_steps: set[tuple[str, str, str]] = set()
         self._seen_result_count = 0
 
     def record_action(self, name: str, **values: Any) -> None:
         """Record an action of the demo. This does no I/O, so it does not disturb the timing of a scenario."""
-        self._unshown_action_steps.append(Step(time.time_ns() // 1_000, "demo", name, values))
+        self._unshown_action_steps.append(ScenarioStep(time.time_ns() // 1_000, "demo", name, values))
 
     def flush(self) -> None:
         """Wait until the servers have committed the same log, then show all new steps in order of time."""
@@ -74,24 +74,26 @@ class Timeline:
         """Return how many steps with this name have been shown."""
         return sum(step.name == name for step in self.steps)
 
-    def _steps_from_replies(self) -> Iterator[Step]:
+    def _steps_from_replies(self) -> Iterator[ScenarioStep]:
         now = read_clock()
         for reply in self._load_driver.final_replies[self._seen_result_count :]:
             self._seen_result_count += 1
             sent_us = now.wall_us - (now.boot_us - reply.began_us)
             request = {"faculty": reply.faculty_id, "classrooms": reply.classrooms, "labs": reply.labs}
-            yield Step(sent_us, "program", "request", request)
-            yield Step(sent_us + reply.us, "program", "result", {"status": reply.status, "ms": round(reply.us / 1_000)})
+            yield ScenarioStep(sent_us, "program", "request", request)
+            yield ScenarioStep(
+                sent_us + reply.us, "program", "result", {"status": reply.status, "ms": round(reply.us / 1_000)}
+            )
 
-    def _steps_from_events(self) -> Iterator[Step]:
+    def _steps_from_events(self) -> Iterator[ScenarioStep]:
         exporter = EventExporter()
         with open_log_readonly(self._load_driver.config.servers[0].data) as log:
             events = [event for batch in committed_batches(log) for event in exporter.export_batch(batch)]
         for event in events:
             if description := _describe_event(event):
-                yield Step(event["ts"], f"log-{event['seq']}", *description)
+                yield ScenarioStep(event["ts"], f"log-{event['seq']}", *description)
 
-    def _steps_from_process_logs(self) -> Iterator[Step]:
+    def _steps_from_process_logs(self) -> Iterator[ScenarioStep]:
         for path in sorted(log_directory(self._directory).glob("*.log")):
             for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
                 try:
@@ -100,7 +102,7 @@ class Timeline:
                     continue  # a traceback, or a line that is still being written
                 wall_us = round(datetime.fromisoformat(record["ts"]).timestamp() * 1e6)
                 if wall_us >= self._began_us and (description := _describe_log_record(record)):
-                    yield Step(wall_us, path.stem, *description)
+                    yield ScenarioStep(wall_us, path.stem, *description)
 
 
 def _describe_event(event: Mapping[str, Any]) -> tuple[str, dict[str, Any]] | None:

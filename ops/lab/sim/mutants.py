@@ -131,7 +131,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "taken room closed": Mutant(
         "A14",
         "a correction closes or assigns an occupied room",
-        ((corrections._Correction, "_check_free", _treat_all_rooms_as_free),),
+        ((corrections._CorrectionAttempt, "_check_free", _treat_all_rooms_as_free),),
     ),
     "taken hours not looked at": Mutant(
         "A14", "a shared room is free at every hour", ((Timetable, "free_at", _ignore_hours_of_shared_rooms),)

@@ -12,7 +12,7 @@ from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from ops.lab.report.load_driver import LoadDriver
-from ops.lab.tour.term import RULES, InventedTerm, Section
+from ops.lab.tour.term import RULES, InventedSection, InventedTerm
 from ops.services.room_requests import build_room_request
 from ops.services.server_requests import ask_primary
 from ops.services.submit import ask_faculty
@@ -53,7 +53,7 @@ class TourClient:
             with defer_interrupts():
                 ask_primary(config, message, principals.faculty(faculty_id), sockets)
 
-    def _request_sections(self, sections: Sequence[Section], expected_status: str) -> None:
+    def _request_sections(self, sections: Sequence[InventedSection], expected_status: str) -> None:
         """Request rooms concurrently. The order does not matter, because every section names its planned room."""
         requests = [RequestToSend(self._config.faculty(item.faculty_id), item.to_request()) for item in sections]
         with defer_interrupts():

@@ -57,7 +57,7 @@ PENDING_REQUESTS: Final = (
 """The requester, faculty id, title, room and number of people of each request."""
 
 
-class Section(NamedTuple):
+class InventedSection(NamedTuple):
     """A section of a course, and the room that is planned for it."""
 
     transaction_id: str
@@ -105,7 +105,7 @@ class InventedTerm:
         term_break = str(monday), str(monday + timedelta(days=6)), "Semana de receso"
         return DatesRequest("dates", self.name, str(self.first), str(self.last), (term_break,))
 
-    def section_to_be_denied(self) -> Section:
+    def section_to_be_denied(self) -> InventedSection:
         """Return a section that is just too large for the free rooms, but fits if a smaller section moves to one."""
         classrooms = {room for room in campus_rooms() if room.kind == CLASSROOM}
         for rival in self.sections:
@@ -149,7 +149,7 @@ class InventedTerm:
             meeting = str(self.today + timedelta(days)), 13 * 60, 14 * 60
             yield requester, faculty_id, title, rooms[room], Requirements(seats=seats, dates=(meeting,))
 
-    def _meets_today(self, section: Section) -> bool:
+    def _meets_today(self, section: InventedSection) -> bool:
         return DAYS[self.today.weekday()] in section.days
 
 
@@ -170,7 +170,7 @@ def _rooms_in_group(group: Mapping[str, Any]) -> Iterator[Room]:
         yield Room(name, group["kind"], group["building"], seats, tuple(group["labels"]))
 
 
-def _plan_sections() -> Iterator[Section]:
+def _plan_sections() -> Iterator[InventedSection]:
     """Fill most time slots of every room with one of the courses that its group hosts."""
     rng = random.Random(SEED)
     section_counts: Counter[str] = Counter()
@@ -187,10 +187,10 @@ def _plan_sections() -> Iterator[Section]:
                     hours=parse_meeting_times(f"{day} {times}" for day in days),
                     group=f"{section_counts[course]:02}",
                 )
-                yield Section(f"{rng.getrandbits(32):08x}", faculty_id, course, room, days, times, requirements)
+                yield InventedSection(f"{rng.getrandbits(32):08x}", faculty_id, course, room, days, times, requirements)
 
 
-def _format_course_list(sections: Iterable[Section]) -> str:
+def _format_course_list(sections: Iterable[InventedSection]) -> str:
     lines = ["Facultad,Asignatura,Grupo,Estudiantes,Laboratorios,Días,Inicio,Fin"]
     for section in sections:
         group, seats = section.requirements.group, section.requirements.seats

@@ -41,7 +41,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import current_booking
 
 
-class _Transaction(NamedTuple):
+class _LoggedTransaction(NamedTuple):
     """What the log on this machine knows about a transaction. `booking` is None unless it is confirmed."""
 
     id: str
@@ -142,17 +142,17 @@ def _retry_command(request: ReleaseRequest, cluster_flags: str, principal: Princ
     )
 
 
-def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOptions) -> _Transaction:
+def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOptions) -> _LoggedTransaction:
     """Find a transaction by its complete or abbreviated id. Raise CommandExit if the id is ambiguous."""
 
-    def find_in_history(history: RequestHistory) -> _Transaction | CommandExit:
+    def find_in_history(history: RequestHistory) -> _LoggedTransaction | CommandExit:
         try:
             transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
         except CommandExit as error:
             return error  # raising it would look like a missing log
         term = next((booking.term.name for booking in history.bookings_with_id(transaction_id, faculty_id)), None)
         term, booking = current_booking(history, faculty_id, transaction_id) or (term, None)
-        return _Transaction(transaction_id, term, booking, history.seq)
+        return _LoggedTransaction(transaction_id, term, booking, history.seq)
 
     try:
         result = query_longest_log(cluster, RequestHistory(), find_in_history, quiet=True)
@@ -160,7 +160,7 @@ def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOpti
         # Releasing by a complete id needs no log, and a client may have chosen a short one.
         if may_be_abbreviated(transaction):
             echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
-        return _Transaction(transaction)
+        return _LoggedTransaction(transaction)
     if isinstance(result, CommandExit):
         raise result
     return result

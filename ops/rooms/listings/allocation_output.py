@@ -28,7 +28,7 @@ from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.history.booking import Step
+from projections.rooms.history.booking import BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
 from projections.rooms.queries.request_schedules import (
@@ -126,7 +126,7 @@ def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], 
     rows, extra_fields = [], []
     for change in changes:
         booking = history.booking_by_number(change.allocation.request)
-        step = Step(booking.at(change.since_seq), booking.at(change.changed_seq))
+        step = BookingStep(booking.at(change.since_seq), booking.at(change.changed_seq))
         fields = _descriptive_fields(change.allocation, output)
         if output == TABLE:
             rows.append(_change_row(change, step))
@@ -232,7 +232,7 @@ def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
     )
 
 
-def _dated_change_fields(change: AllocationChange, step: Step) -> dict[str, Any]:
+def _dated_change_fields(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
     """Return an allocation's dates before and after a change, and its amended values."""
     translate = get_translations("en")
     amendments = amendments_in_words(step.before.requirements, step.after.requirements, step.after.calendar, translate)
@@ -291,7 +291,7 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
     }
 
 
-def _change_row(change: AllocationChange, step: Step) -> dict[str, Any]:
+def _change_row(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
     return _owner_cells(change.allocation) | {
         "change": change.change,
         "what": "; ".join(step_in_words(step, get_translations("en"))),

@@ -64,7 +64,7 @@ class _WeeklyMeeting(NamedTuple):
     rooms: Mapping[date, Rooms]
 
 
-class _Series(NamedTuple):
+class _MeetingSeries(NamedTuple):
     """The meetings of a section that share a time of day."""
 
     uid: str
@@ -99,7 +99,7 @@ def build_weekly_events(term: TermSections, section: CalendarSection, first: dat
     calendar = term.calendar or _calendar_for_undated_term(first, last)
     if term.calendar is not None:
         first, last = max(first, calendar.first), min(last, calendar.last)
-    series: dict[TimeOfDay, _Series] = {}
+    series: dict[TimeOfDay, _MeetingSeries] = {}
     versions = []
     for number, version in enumerate(section.versions):
         by_time: defaultdict[TimeOfDay, list[_WeeklyMeeting]] = defaultdict(list)
@@ -149,11 +149,11 @@ def _weeks_with_dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]
 
 
 def _series_for_next_version(
-    previous_series: Mapping[TimeOfDay, _Series],
+    previous_series: Mapping[TimeOfDay, _MeetingSeries],
     by_time: Mapping[TimeOfDay, Sequence[_WeeklyMeeting]],
     prefix: str,
     version: int,
-) -> dict[TimeOfDay, _Series]:
+) -> dict[TimeOfDay, _MeetingSeries]:
     """Return the series of a section's next version. A new time of day takes over the UID of one that was dropped."""
     weekdays = {time: frozenset(meeting.weekday for meeting in same_time) for time, same_time in by_time.items()}
     continued = {time: previous_series[time] for time in by_time if time in previous_series}
@@ -174,12 +174,12 @@ def _series_for_next_version(
             if previous and previous.usual_rooms in room_counts
             else max(room_counts, key=room_counts.__getitem__, default=())
         )
-        series[time] = _Series(previous.uid if previous else uid, weekdays[time], usual_rooms)
+        series[time] = _MeetingSeries(previous.uid if previous else uid, weekdays[time], usual_rooms)
     return series
 
 
 def _series_events(
-    series: _Series,
+    series: _MeetingSeries,
     same_time: Sequence[_WeeklyMeeting],
     version: SectionVersion,
     calendar: TermCalendar,

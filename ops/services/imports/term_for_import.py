@@ -17,7 +17,7 @@ from ops.terminal.time_zone import configured_zone, current_moment
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_short_event
@@ -123,7 +123,7 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
     return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone, continuable)
 
 
-def _is_move_by_hand(step: Step) -> bool:
+def _is_move_by_hand(step: BookingStep) -> bool:
     new_rooms = {room for room, _, _ in step.after.placements} - {room for room, _, _ in step.before.placements}
     return bool(new_rooms) and step.reason not in (*_IMPORT_REASONS, MOVED_FOR_LIST)
 

@@ -25,14 +25,14 @@ from ops.log.reader import (
     replay_committed_events,
 )
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.services.correction_effects import BookingCommand, DryRun, dry_run
+from ops.services.correction_effects import BookingCommand, DryRunResult, dry_run
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.time_zone import current_moment
 
 _Result = TypeVar("_Result")
 
 
-def dry_run_in_child(config: ClusterConfig, command: BookingCommand, history_head: LogHead) -> DryRun | None:
+def dry_run_in_child(config: ClusterConfig, command: BookingCommand, history_head: LogHead) -> DryRunResult | None:
     """Dry-run a correction on the state from `read_committed_state`. Return None if no local log is readable."""
     return call_with_state_in_child(config, history_head, lambda state: dry_run(state, command, current_moment()))
 

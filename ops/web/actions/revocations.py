@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ops.cluster.grants.model import LINK, TOKEN, Grant
+from ops.cluster.grants.model import LINK, TOKEN, AccessGrant
 from ops.web.authentication import SignedInUser, UserSessions
 
 
-def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[Grant]) -> bool:
+def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[AccessGrant]) -> bool:
     """Revoke grants like `GrantStore.revoke`, and record each in the audit trail."""
     if not grants:
         return True

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms.catalog_file import configured_catalog
-from ops.cluster.grants.model import TOKEN, Grant
+from ops.cluster.grants.model import TOKEN, AccessGrant
 from ops.web.actions.commands import CommandSender
 from ops.web.api.problems import forbidden_error, not_found_error, unauthorized_error, unavailable_error
 from ops.web.authentication import SignedInUser, UserSessions
@@ -73,7 +73,7 @@ class Call(NamedTuple):
 
     api: ApiContext
     request: Request
-    token: Grant
+    token: AccessGrant
 
     @property
     def person(self) -> SignedInUser:

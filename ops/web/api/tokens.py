@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import REQUESTER
-from ops.cluster.grants.model import TOKEN, Grant, hash_secret, now_us
+from ops.cluster.grants.model import TOKEN, AccessGrant, hash_secret, now_us
 from ops.web.actions.account_names import is_account_name
 from ops.web.authentication import SignedInUser, UserSessions
 
@@ -49,7 +49,7 @@ def create_token(
         raise TokenRefused("tokens.bad_name", limit=NAME_CHARS_MAX)
     keys = people.key_fingerprints_for(principals, creator)
     secret = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)
-    token = Grant(TOKEN, hash_secret(secret), name, now_us(), keys, creator=creator.audit_name if creator else "")
+    token = AccessGrant(TOKEN, hash_secret(secret), name, now_us(), keys, creator=creator.audit_name if creator else "")
     with people.grants.files.exclusive_lock():
         names = [other.name for other in people.grants.list_valid_grants(TOKEN)]
         if name in names:
@@ -59,6 +59,6 @@ def create_token(
         return NewToken(secret, people.grants.create(token, creator.attribution if creator else None))
 
 
-def find_tokens_by_name(people: UserSessions, name: str) -> list[Grant]:
+def find_tokens_by_name(people: UserSessions, name: str) -> list[AccessGrant]:
     """Return the tokens with this name. There can be several if machines created them while they were apart."""
     return [token for token in people.grants.list_valid_grants(TOKEN) if token.name == name]

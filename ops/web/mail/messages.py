@@ -17,7 +17,7 @@ from ops.web.rooms.views.links import request_url
 from ops.web.rooms.views.own_bookings import reason_for_owner
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_rules import BEGUN, ROOM_CLOSED
-from projections.rooms.history.booking import Step
+from projections.rooms.history.booking import BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries import notices
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
@@ -98,7 +98,7 @@ def _describe_notice(notice: Notice, now: Moment, translate: Translations) -> li
     else:
         lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
     if notice.kind == notices.APPROVED and after.revision_seqs:
-        lines += step_sentences(Step(after.at(after.confirmed_seq), after), translate, now)
+        lines += step_sentences(BookingStep(after.at(after.confirmed_seq), after), translate, now)
     return lines
 
 

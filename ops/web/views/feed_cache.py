@@ -8,7 +8,7 @@ from hashlib import sha256
 from importlib import import_module
 from typing import Final, TypeVar
 
-from ops.cluster.grants.model import Grant
+from ops.cluster.grants.model import AccessGrant
 from ops.services.calendars.calendar_sections import TermSections, select_feed_sections
 from ops.terminal.time_zone import zone_name
 from ops.web.forked_workers import ForkedWorkerPool
@@ -29,7 +29,7 @@ class FeedCache:
         self._cached_etags: dict[tuple[str, str, int], str] = {}
         self._contents_by_etag: dict[str, bytes] = {}
 
-    async def entity_tag(self, feed: Grant, workers: ForkedWorkerPool) -> str:
+    async def entity_tag(self, feed: AccessGrant, workers: ForkedWorkerPool) -> str:
         """Return a feed's current ETag. It is derived from the input, so an unchanged feed need not be written."""
         if (cached_tag := self._cached_etags.get((feed.subject, feed.name, self._history.seq))) is not None:
             return cached_tag
@@ -37,7 +37,7 @@ class FeedCache:
         _store_with_eviction(self._cached_etags, (feed.subject, feed.name, seq), tag, _TAGS_MAX)
         return tag
 
-    async def get_etag_and_content(self, feed: Grant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
+    async def get_etag_and_content(self, feed: AccessGrant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
         """Return the ETag and content of a feed that had the ETag `tag` just now."""
         if tag in self._contents_by_etag:
             return tag, self._contents_by_etag[tag]
@@ -46,10 +46,10 @@ class FeedCache:
         _store_with_eviction(self._contents_by_etag, tag, content, _CONTENTS_MAX)
         return tag, content
 
-    def _compute_etag(self, feed: Grant) -> tuple[int, str]:
+    def _compute_etag(self, feed: AccessGrant) -> tuple[int, str]:
         return self._history.seq, _entity_tag(select_feed_sections(self._history, feed.subject, feed.name), feed.name)
 
-    def _render_feed(self, feed: Grant) -> tuple[str, bytes]:
+    def _render_feed(self, feed: AccessGrant) -> tuple[str, bytes]:
         from ops.services.calendars.calendar_files import render_feed_calendar
 
         terms = select_feed_sections(self._history, feed.subject, feed.name)

@@ -88,7 +88,7 @@ def decide_correction(
         )
         return ReadResult(invalid_result(transaction_id, code, term_reason("the term (semester)", name, problem)))
     try:
-        correction = _Correction(state, open_term, command)
+        correction = _CorrectionAttempt(state, open_term, command)
         event = correction.build_event()
     except CorrectionRefused as error:
         code, message = error.args
@@ -128,7 +128,7 @@ def _closure_times(closure: events.ClosedFor) -> tuple[int, Times]:
     return closure.room, Times.during([(closure.hours, closure.weeks)])
 
 
-class _Correction:
+class _CorrectionAttempt:
     """One correction, tried on a scratch copy of the term. All methods raise CorrectionRefused."""
 
     def __init__(self, state: WriteModel, term: Term, command: Correct | CorrectPlacements) -> None:

@@ -118,7 +118,7 @@ def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> st
     )
 
 
-class _Booking(NamedTuple):
+class _WeekNumberedRequest(NamedTuple):
     """A request whose meetings are stored by week number, and the calendar that gave those weeks their dates."""
 
     transaction: TransactionKey
@@ -126,7 +126,7 @@ class _Booking(NamedTuple):
     calendar: TermCalendar
 
 
-def _week_limited_bookings(state: WriteModel, term: Term) -> Iterator[_Booking]:
+def _week_limited_bookings(state: WriteModel, term: Term) -> Iterator[_WeekNumberedRequest]:
     confirmed_requests = (*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term))
     requests = [(transaction, outcome.fit) for transaction, outcome in confirmed_requests]
     for hold in state.holds.holds_in_term(term):
@@ -138,11 +138,11 @@ def _week_limited_bookings(state: WriteModel, term: Term) -> Iterator[_Booking]:
             weeks_in(requirements.times)
             and (calendar := week_numbering_calendar(requirements, term.calendar)) is not None
         ):
-            yield _Booking(transaction, requirements, calendar)
+            yield _WeekNumberedRequest(transaction, requirements, calendar)
 
 
 def _moved_week_one_reason(
-    state: WriteModel, term: Term, calendar: TermCalendar, bookings: Sequence[_Booking]
+    state: WriteModel, term: Term, calendar: TermCalendar, bookings: Sequence[_WeekNumberedRequest]
 ) -> str | None:
     """Return a reason if the new dates would shift limited corrections or bookings, which are stored by week number."""
     old_calendar = term.calendar
@@ -170,7 +170,9 @@ def _moved_week_one_reason(
     return DetailedReason.of(truncate_reason(text), ReasonCode.WEEK_ONE_FIXED, values | {"week_one": week_one})
 
 
-def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings: Sequence[_Booking]) -> str | None:
+def _dropped_meetings_reason(
+    state: WriteModel, calendar: TermCalendar, bookings: Sequence[_WeekNumberedRequest]
+) -> str | None:
     """Return a reason if bookings for specific dates would lose meetings that fall outside the new dates.
 
     A series, like a request for all week, follows the term's first and last day unless it has its own.
@@ -196,7 +198,7 @@ def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings
     return DetailedReason.of(truncate_reason(text), ReasonCode.DATES_DROPPED, values)
 
 
-def _describe_bookings(state: WriteModel, days: Mapping[_Booking, date]) -> tuple[dict[str, Any], str]:
+def _describe_bookings(state: WriteModel, days: Mapping[_WeekNumberedRequest, date]) -> tuple[dict[str, Any], str]:
     """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
     section_days = [
         (truncate_reason(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()

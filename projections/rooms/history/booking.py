@@ -254,10 +254,10 @@ class Booking:
 
     # -- timeline
 
-    def step_at(self, seq: int) -> Step:
-        return Step(self.at(seq - 1), self.at(seq))
+    def step_at(self, seq: int) -> BookingStep:
+        return BookingStep(self.at(seq - 1), self.at(seq))
 
-    def timeline(self, *, with_term_changes: bool = False) -> list[Step]:
+    def timeline(self, *, with_term_changes: bool = False) -> list[BookingStep]:
         """Return a step for each event that concerned it, oldest first.
 
         `with_term_changes` adds the later changes of its term's dates and room list.
@@ -270,7 +270,7 @@ class Booking:
         return [self.step_at(seq) for seq in sorted(seqs) if self.number <= seq <= self.seq]
 
 
-class Step(NamedTuple):
+class BookingStep(NamedTuple):
     """The effect of an event on a booking. If `before` is several events older, this is their net change."""
 
     before: Booking

@@ -7,7 +7,7 @@ from itertools import compress
 
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_rules import TermRules
-from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import KINDS, NOTE, RESULTS
 from projections.rooms.history.occupants import RoomOccupants
 from projections.rooms.history.records import (
@@ -112,7 +112,7 @@ class HistoryLookups(RoomOccupants):
         """Return the booking after an event of one request, or None for another event, such as a correction."""
         return Booking(self, self.subjects[seq - 1], seq) if self.kinds[seq - 1] else None
 
-    def steps_at(self, seq: int) -> list[Step]:
+    def steps_at(self, seq: int) -> list[BookingStep]:
         """Return the step of each booking that event `seq` names. An event of a whole term names none."""
         rows = [self.subjects[seq - 1]] if self.kinds[seq - 1] else sorted(self._rows_by_correction.get(seq, ()))
         return [self.booking(row).step_at(seq) for row in rows]

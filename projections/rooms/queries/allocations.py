@@ -15,7 +15,7 @@ from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history import store
-from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import RoomSelection
@@ -321,7 +321,7 @@ class AllocationHistory:
             _mark_ended(allocation, booking.reported_state, booking.step_at(ended_seq))
         return allocation
 
-    def _build_period(self, booking: Booking, position: int, start: RoomVersion, end: Step | None) -> Allocation:
+    def _build_period(self, booking: Booking, position: int, start: RoomVersion, end: BookingStep | None) -> Allocation:
         """Return the entry of a room's history for one period in which an allocation had the room at `position`.
 
         `end` is the step that ended the period, or None if it lasted as long as the allocation.
@@ -386,7 +386,7 @@ def _in_order_of_confirmation(bookings: Iterable[Booking]) -> list[Booking]:
     return sorted((booking for booking in bookings if booking.confirmed_seq), key=attrgetter("answered_seq"))
 
 
-def _mark_ended(allocation: Allocation, state: str, end: Step) -> None:
+def _mark_ended(allocation: Allocation, state: str, end: BookingStep) -> None:
     allocation.state, allocation.ended = state, end.ts_us
     allocation.ended_by, allocation.reason, allocation.ended_by_person = end.actor, end.reason, end.person
 

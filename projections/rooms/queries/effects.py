@@ -8,7 +8,7 @@ from projections.rooms.domain.effects import BookingEffect, BookingState, effect
 from projections.rooms.domain.ended_meetings import meetings_ending_in, times_between
 from projections.rooms.domain.moment import Moment
 from projections.rooms.events import TermDated
-from projections.rooms.history.booking import Step
+from projections.rooms.history.booking import BookingStep
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 
 
@@ -18,7 +18,7 @@ def effects_of_event(history: RequestHistory, seq: int, today: date | None = Non
     return sort_effects([effect for effect in effects if not effect.is_empty])
 
 
-def net_effect(step: Step, now: Moment | None = None) -> BookingEffect:
+def net_effect(step: BookingStep, now: Moment | None = None) -> BookingEffect:
     """Compare a booking across any number of events. With `now`, leave out the meetings that have ended by then."""
     # The events may include new dates of the term, which are no change of the booking.
     before, after = step.before.to_state()._replace(calendar=step.after.calendar), step.after.to_state()
@@ -60,7 +60,7 @@ def current_booking(history: RequestHistory, faculty_id: int, transaction_id: st
     return None
 
 
-def _steps_with_effect(history: RequestHistory, seq: int) -> list[Step]:
+def _steps_with_effect(history: RequestHistory, seq: int) -> list[BookingStep]:
     summary = history.event_summary(seq)
     if summary is None or summary.type != TermDated.__name__:
         return [step for step in history.steps_at(seq) if step.kind in ("Corrected", "Released", "Reinstated")]

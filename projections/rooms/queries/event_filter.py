@@ -10,7 +10,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.events import Corrected, TermDated
-from projections.rooms.history.booking import DISMISSED, Booking, Step
+from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 
 
@@ -81,7 +81,7 @@ class EventFilter:
             scope = Times.during(release.at)  # earlier meetings were not cancelled
         return any(self._matches_times(booking, times & scope) for times in self._times_by_room(booking).values())
 
-    def _matches_revision(self, step: Step) -> bool:
+    def _matches_revision(self, step: BookingStep) -> bool:
         old_times, new_times = map(self._times_by_room, step)
         old_values, new_values = (self._correctable_values(booking.requirements) for booking in step)
         affects_all_meetings = old_values != new_values or step.kind == DISMISSED

@@ -16,7 +16,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
-from projections.rooms.history.booking import Step
+from projections.rooms.history.booking import BookingStep
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
 
@@ -37,13 +37,13 @@ class Notice(NamedTuple):
     """The news about one booking. `change` is the net change, and `causes` are the steps that others took."""
 
     kind: str
-    change: Step
-    causes: list[Step]
+    change: BookingStep
+    causes: list[BookingStep]
 
 
 def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict[str, list[Notice]]:
     """Return the notices about the events `first_seq` to `last_seq`, by recipient in sorted order."""
-    causes_by_booking = defaultdict[tuple[str, int], list[Step]](list)
+    causes_by_booking = defaultdict[tuple[str, int], list[BookingStep]](list)
     for seq in range(first_seq, last_seq + 1):
         for recipient, step in addressed_steps(history, seq):
             causes_by_booking[recipient, step.after.row].append(step)
@@ -64,7 +64,7 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
     return booking is not None and bool(booking.owner)
 
 
-def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Step]]:
+def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:
     """Yield the steps of event `seq` that may lead to a notice, each with its recipient."""
     if not may_affect_notices(history, seq):
         return
@@ -85,7 +85,7 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, St
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
 
 
-def _steps_of_term_closing(history: RequestHistory, seq: int) -> Iterator[Step]:
+def _steps_of_term_closing(history: RequestHistory, seq: int) -> Iterator[BookingStep]:
     """Yield a step for each booking that loses meetings. A term usually closes after its last one."""
     for term in history.terms.values():
         if term.closed_seq == seq:
@@ -93,7 +93,7 @@ def _steps_of_term_closing(history: RequestHistory, seq: int) -> Iterator[Step]:
             yield from (booking.step_at(seq) for booking in bookings if booking.dropped_times)
 
 
-def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[Step]:
+def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[BookingStep]:
     """Yield a step for each confirmed booking whose meetings change with its term's dates."""
     [term] = (term for term in history.terms.values() if seq in term.date_change_seqs)
     if term.calendar_at(seq - 1) is None:
@@ -110,27 +110,27 @@ def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[Step]:
             yield step
 
 
-def effect_of_new_dates(change: Step, now: Moment) -> BookingEffect:
+def effect_of_new_dates(change: BookingStep, now: Moment) -> BookingEffect:
     """Return the upcoming meetings that new dates of the term added or removed, which `net_effect` leaves out."""
     old = change.before.to_state()
     new = old if old.calendar is None else old._replace(calendar=change.after.calendar)
     return effect_between(without_ended_meetings(old, now), without_ended_meetings(new, now))
 
 
-def _build_notice(causes: list[Step], last_seq: int, now: Moment) -> Notice | None:
+def _build_notice(causes: list[BookingStep], last_seq: int, now: Moment) -> Notice | None:
     after = causes[0].after.at(last_seq)
     if after.is_pending_request:
-        return Notice(REQUESTED, Step(causes[0].before, after), causes)
+        return Notice(REQUESTED, BookingStep(causes[0].before, after), causes)
     # A request that is no longer pending needs no answer.
     causes = [step for step in causes if step.kind != "Reserved"]
     if not causes or max(after.ended_seq, after.cancelled_seq) > causes[-1].seq:  # the recipient ended the booking
         return None
-    change = Step(causes[0].before, after)
+    change = BookingStep(causes[0].before, after)
     kind = _classify_change(change, now)
     return None if kind is None else Notice(kind, change, causes)
 
 
-def _classify_change(change: Step, now: Moment) -> str | None:
+def _classify_change(change: BookingStep, now: Moment) -> str | None:
     """Return the kind of notice for a net change, or None if it leaves the upcoming meetings as they were."""
     before, after = change
     if not without_ended_meetings(after.to_state(), now).meetings:

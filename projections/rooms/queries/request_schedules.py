@@ -19,7 +19,7 @@ from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
 
 if TYPE_CHECKING:  # at run time, `Booking` in this module is the released name of `BookedTimes`
-    from projections.rooms.history.booking import Booking, Step
+    from projections.rooms.history.booking import Booking, BookingStep
 
 
 class Schedule(NamedTuple):
@@ -187,7 +187,7 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
                 )
 
 
-def _build_revision(step: Step) -> Revision:
+def _build_revision(step: BookingStep) -> Revision:
     ids = step.after.term.catalog.ids
     previous_schedule, result = map(schedule_of_booking, step)
     old_times, new_times = (

@@ -12,7 +12,7 @@ from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.queries.upcoming import today_if_running, upcoming_times
@@ -23,7 +23,7 @@ NO_ROOMS: Final = RoomSelection((), (), ())
 class RoomVersion(NamedTuple):
     """The rooms that an allocation has after a step. The last two fields are set only if it was ever corrected."""
 
-    step: Step
+    step: BookingStep
     catalog: Catalog
     rooms: RoomSelection = NO_ROOMS
     placements: Placements = ()

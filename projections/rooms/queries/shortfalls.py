@@ -107,7 +107,7 @@ def shortfall_of(
     )
     groups = []
     if reason.missing:
-        occupancy = _Occupancy(history, parameters.term, number - 1, number)
+        occupancy = _OccupancyInCatalog(history, parameters.term, number - 1, number)
         occupied_mask = suitable & ~available_rooms(
             catalog, occupancy.free_rooms(faculty_id, requirements.times), requirements
         )
@@ -152,7 +152,7 @@ def smaller_rooms_for(history: RequestHistory, number: int, today: date) -> list
     return _Remedies(history, number, today).find_smaller_rooms()
 
 
-class _Occupancy(Occupancy):
+class _OccupancyInCatalog(Occupancy):
     """A term's occupants after event `seq`, in the catalog that is in force at event `catalog_seq`."""
 
     def __init__(self, history: RequestHistory, term_name: str, seq: int, catalog_seq: int) -> None:
@@ -172,7 +172,7 @@ class _Remedies:
         self._history, self._booking = history, history.booking_by_number(number)
         self._parameters, self._requirements = self._booking.parameters, self._booking.requirements
         self._faculty_id = self._booking.faculty_id
-        self._occupancy = _Occupancy(history, self._parameters.term, history.seq, history.seq)
+        self._occupancy = _OccupancyInCatalog(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
         self._calendar, self._today = self._booking.calendar, today
         if today is not None:

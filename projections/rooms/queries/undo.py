@@ -28,7 +28,7 @@ from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, is_weekly, times_within_term
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
-from projections.rooms.history.booking import DISMISSED, Booking, Step
+from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import effects_of_event
@@ -135,7 +135,7 @@ def inverse_of(
     return command
 
 
-def _skips_ended_meetings(step: Step) -> bool:
+def _skips_ended_meetings(step: BookingStep) -> bool:
     """Return whether a correction is the part of a reinstatement that cancels the meetings that were missed."""
     previous = step.after.step_at(step.seq - 1)
     is_reinstated = previous.kind == "Reinstated" and previous.before.ended_seq and previous.ts_us == step.ts_us
@@ -254,7 +254,7 @@ def _subtract_placements(placements: Placements, excluded_placements: Placements
     return [placement for placement in differences if placement.times]
 
 
-def _build_reversal(step: Step, period: Times) -> _Reversal:
+def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
     """Reverse a step on all its dates. Later changes of the meetings that ended in `period` are no conflict."""
     old, new = step
     booking = new.at(new.history.seq)

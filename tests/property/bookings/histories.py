@@ -22,7 +22,7 @@ from unittest.mock import patch
 
 from nodes.config.today import NOW_VARIABLE
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from ops.services.correction_effects import DryRun, applied_effects, dry_run, require_previewed_outcome
+from ops.services.correction_effects import DryRunResult, applied_effects, dry_run, require_previewed_outcome
 from ops.services.correction_scope import InvalidCorrection
 from ops.services.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
@@ -151,7 +151,7 @@ class History:
             preview = dry_run(campus.restored(), sent, now)
         else:  # the core of `dry_run`, which needs no copy of the state
             answer, effects = preview_change(campus.machine, sent, before.today)
-            preview = DryRun(answer, [with_altered_past(effect, now) for effect in effects], alternatives={})
+            preview = DryRunResult(answer, [with_altered_past(effect, now) for effect in effects], alternatives={})
         if isinstance(sent, CorrectPlacements) and not preview.refusal and self.random.random() < 0.5:
             sent = require_previewed_outcome(sent, preview)  # as the pages do after a confirmation
         last_seq, state = campus.history.seq, campus.machine.to_plain() if preview.refusal else None

@@ -5,14 +5,14 @@ from __future__ import annotations
 from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms.wire.schema import Res
-from ops.services.correction_effects import BookingCommand, DryRun
+from ops.services.correction_effects import BookingCommand, DryRunResult
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import unavailable_error
 from ops.web.api.writing.replies import refusal_error
 
 
-async def preview_command(api: ApiContext, command: BookingCommand) -> DryRun:
+async def preview_command(api: ApiContext, command: BookingCommand) -> DryRunResult:
     """Return the result that a command would have. Raises the ApiError with which it would be refused."""
     result = await run_in_threadpool(dry_run_in_child, api.config, command, api.history.head)
     if result is None:

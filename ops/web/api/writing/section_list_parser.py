@@ -94,7 +94,7 @@ class ParsedList(NamedTuple):
     notes: Mapping[int, Sequence[str]]
 
 
-class _InvalidField(ValueError):
+class _InvalidRowField(ValueError):
     """A field of one row is invalid. `diagnostic` is the reason to report for that row."""
 
     def __init__(self, field: str, reason: str) -> None:
@@ -139,7 +139,7 @@ def parse_section_list(
         try:
             request = _add_row_fields_to_request(request, own_rows, list_fields, details.calendar, detail_notes)
             requests.append(_apply_named_rooms(request, own_rows.values(), room_finder))
-        except _InvalidField as error:
+        except _InvalidRowField as error:
             field_errors |= dict.fromkeys(own_rows, (error.diagnostic,))
         else:
             request_of |= dict.fromkeys(own_rows, len(requests) - 1)
@@ -213,7 +213,7 @@ def _apply_named_rooms(request: ImportedRequest, rows: Iterable[Section], room_f
     for name in (cell_text(row.room) for row in rows):
         found = room_finder.rooms_in(name) if name else ()
         if name and not found and not is_placeholder(name):
-            raise _InvalidField("room", f"the term has no room {name}")
+            raise _InvalidRowField("room", f"the term has no room {name}")
         rooms.update((room.id, None) for room in found)
     if not rooms:
         return request
@@ -257,7 +257,7 @@ def _parse_rows_as_table(
         try:
             part = _keep_first_date_only(row) if row.dates else row
             days = _date_range_cells(part, details.calendar)
-        except _InvalidField as error:
+        except _InvalidRowField as error:
             # With invalid times, the reader also leaves out the section's other rows, so that it keeps its meetings.
             field_errors[index] = [error.diagnostic]
             part, days = msgspec.structs.replace(row, hours=_INVALID_HOURS), ("", "")
@@ -274,7 +274,7 @@ def _keep_first_date_only(row: Section) -> Section:
     Raises _InvalidField.
     """
     if row.hours or row.weeks or row.first or row.until or row.on:
-        raise _InvalidField("dates", "cannot be combined with hours, weeks, from, until or on")
+        raise _InvalidRowField("dates", "cannot be combined with hours, weeks, from, until or on")
     day, hours = dated_span_text(_parse_dates(row.dates or ())[0]).split()
     return msgspec.structs.replace(row, on=date.fromisoformat(day), hours=hours, dates=None)
 
@@ -284,19 +284,19 @@ def _apply_listed_dates(
 ) -> Requirements:
     """Return requirements with all the meetings that their rows list by date. Raises _InvalidField."""
     if not all(row.dates for row in rows.values()):
-        raise _InvalidField("dates", "another row of this section has the same times; list its meeting in dates too")
+        raise _InvalidRowField("dates", "another row of this section has the same times; list its meeting in dates too")
     dates = _parse_dates([text for row in rows.values() for text in row.dates or ()])
     try:
         return resolve_dates(requirements._replace(dates=dates, first="", last="", skips_breaks=False), calendar)
     except InvalidDates as error:
-        raise _InvalidField("dates", str(error)) from None
+        raise _InvalidRowField("dates", str(error)) from None
 
 
 def _parse_dates(texts: Sequence[str]) -> tuple[DatedSpan, ...]:
     try:
         return parse_dates("dates", texts)
     except ApiError as error:
-        raise _InvalidField("dates", error.problem.detail.removeprefix("dates: ")) from None
+        raise _InvalidRowField("dates", error.problem.detail.removeprefix("dates: ")) from None
 
 
 def _date_range_cells(row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
@@ -305,13 +305,13 @@ def _date_range_cells(row: Section, calendar: TermCalendar | None) -> tuple[str,
         return "", ""
     field = "on" if row.on else "from" if row.first else "until"
     if calendar is None:
-        raise _InvalidField(field, "the term has no dates yet; set them first, or send weeks instead")
+        raise _InvalidRowField(field, "the term has no dates yet; set them first, or send weeks instead")
     if row.on and (row.first or row.until):
-        raise _InvalidField(field, "cannot be combined with from or until")
+        raise _InvalidRowField(field, "cannot be combined with from or until")
     if row.weeks:
-        raise _InvalidField(field, "cannot be combined with weeks")
+        raise _InvalidRowField(field, "cannot be combined with weeks")
     if row.first and row.until and row.until < row.first:
-        raise _InvalidField(field, f"the last day, {row.until}, is before the first day, {row.first}")
+        raise _InvalidRowField(field, f"the last day, {row.until}, is before the first day, {row.first}")
     last = row.on or row.until or max(calendar.last, row.first or calendar.last)
     return str(row.on or row.first or min(calendar.first, last)), str(last)
 

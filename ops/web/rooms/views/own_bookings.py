@@ -12,7 +12,7 @@ from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import DECLINED, REQUESTER_ROLE, WITHDRAWN
-from projections.rooms.history.booking import Booking, Step
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 
 
@@ -51,7 +51,7 @@ def timeline_entries(history: RequestHistory, booking: Booking, translate: Trans
     ]
 
 
-def _step_in_words(step: Step, translate: Translations) -> str:
+def _step_in_words(step: BookingStep, translate: Translations) -> str:
     booking = step.after
     match step.kind:
         case "Reserved":
@@ -67,7 +67,7 @@ def _step_in_words(step: Step, translate: Translations) -> str:
     return translate.table("my_requests.steps").get(step.kind) or translate("my_requests.steps.Corrected")
 
 
-def _correction_in_words(step: Step, translate: Translations) -> str:
+def _correction_in_words(step: BookingStep, translate: Translations) -> str:
     effect = step.effect()
     phrases = list(meeting_changes_in_words(effect, translate))
     phrases += [move_in_words(move, translate) for move in effect.moved if move.to]
@@ -79,7 +79,7 @@ def _correction_in_words(step: Step, translate: Translations) -> str:
     return translate(f"my_requests.steps.{key}", changes="; ".join(phrases))
 
 
-def reason_for_owner(history: RequestHistory, step: Step, translate: Translations) -> str:
+def reason_for_owner(history: RequestHistory, step: BookingStep, translate: Translations) -> str:
     """Return a step's reason if it was written about this booking. That of a closure or swap may concern others."""
     if step.role == REQUESTER_ROLE or not step.reason:
         return ""

@@ -21,7 +21,7 @@ from projections.rooms.queries.requests import RequestLifecycle
 MEETINGS_SHOWN: Final = 6
 
 
-class MeetingRow(NamedTuple):
+class RequestMeetingRow(NamedTuple):
     """One meeting. `rooms` is empty if it has no room."""
 
     date_text: str
@@ -41,7 +41,7 @@ class RoomsInBuilding(NamedTuple):
     room_count: int
 
 
-class RoomRow(NamedTuple):
+class RequestRoomRow(NamedTuple):
     """A room, the dates to which it is limited if any, and the URL of its week."""
 
     room: str
@@ -49,7 +49,7 @@ class RoomRow(NamedTuple):
     url: str
 
 
-def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_all: bool) -> list[MeetingRow]:
+def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_all: bool) -> list[RequestMeetingRow]:
     """Return a booking's meetings in order, with the cancelled ones: all, or a few around the selected one."""
     editor, cancelled = selected.editor, set(selected.editor.cancelled_meetings)
     meetings = sorted((*editor.meetings, *cancelled))
@@ -61,7 +61,7 @@ def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_al
     for meeting in meetings:
         rooms = [room.id for room in rooms_of_meeting(editor.booking, meeting) if meeting not in cancelled]
         rows.append(
-            MeetingRow(
+            RequestMeetingRow(
                 date_text=date_in_words(meeting.day, translate, weekday=True),
                 hours=time_range_in_words(meeting.start, meeting.end),
                 rooms=abbreviate_room_ids(rooms) or "",
@@ -83,7 +83,7 @@ def rooms_by_building(catalog: Catalog, lifecycle: RequestLifecycle) -> Iterator
         yield RoomsInBuilding(building, abbreviate_room_ids(names), abbreviate_room_ids(mobiles), len(room_ids))
 
 
-def room_rows(placements: list[RoomPlacement], term: str, today: date, translate: Translations) -> list[RoomRow]:
+def room_rows(placements: list[RoomPlacement], term: str, today: date, translate: Translations) -> list[RequestRoomRow]:
     """Return the rooms in the order of their first use. Each links to the week of its next or else its last use."""
     rows = []
     for room, dated_times in sorted(placements, key=lambda placement: placement.when.occurrences()[:1]):
@@ -92,5 +92,5 @@ def room_rows(placements: list[RoomPlacement], term: str, today: date, translate
         days = [occurrence.day for occurrence in dated_times.occurrences()]
         day = next((day for day in days if day >= today), days[-1]) if days else None
         url = url_with_query("/aulas/semana", {"periodo": term, "aula": room, "fecha": str(day or "")})
-        rows.append(RoomRow(room, dates_in_words(dated_times, translate), url))
+        rows.append(RequestRoomRow(room, dates_in_words(dated_times, translate), url))
     return rows

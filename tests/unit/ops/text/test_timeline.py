@@ -11,7 +11,7 @@ from es.log.lmdb_log import LmdbLog
 from ops.text.timeline import step_in_words
 from ops.text.translations import get_translations
 from projections.rooms.commands import Amendment, OpenTerm, Release
-from projections.rooms.history.booking import Step
+from projections.rooms.history.booking import BookingStep
 from tests.unit.ops.command import aulario, aulario_in_terminal
 from tests.unit.rooms.attributed_campus import AttributedCampus
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, ROOMS, TERM, TODAY, on
@@ -50,7 +50,7 @@ def test_each_step_names_only_its_own_change(campus):
 
 def test_net_change_names_a_move_although_the_term_got_new_dates(campus):
     [booking] = campus.history().bookings_with_id("algebra")
-    step = Step(booking.at(booking.confirmed_seq), booking.at(booking.revision_seqs[1]))
+    step = BookingStep(booking.at(booking.confirmed_seq), booking.at(booking.revision_seqs[1]))
     assert step_in_words(step, get_translations("en")) == ["no longer requires any feature", MOVE]
 
 

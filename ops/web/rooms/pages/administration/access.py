@@ -23,7 +23,7 @@ from nodes.config.cluster import HOST, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
-from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, Grant
+from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, AccessGrant
 from ops.text.translations import Translations
 from ops.web.actions.account_names import find_other_spellings, find_similar_account, is_account_name, is_same_person
 from ops.web.actions.commands import operator_principal
@@ -54,7 +54,7 @@ class _NewLink(NamedTuple):
 def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute]:
     """Return the routes of the page."""
 
-    def role_in_words(link: Grant, translate: Translations) -> str:
+    def role_in_words(link: AccessGrant, translate: Translations) -> str:
         if not link.keys:
             return translate("access.key_revoked")
         owner = link.principals[0]
@@ -224,19 +224,19 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
     ]
 
 
-def _revoke_selected_grants(request: Request, is_selected: Callable[[Grant], bool], **query: str) -> Response:
+def _revoke_selected_grants(request: Request, is_selected: Callable[[AccessGrant], bool], **query: str) -> Response:
     person, people = _require_user(request), get_site_context(request).sessions
     is_shared = revoke_grants(people, person, list(filter(is_selected, _manageable_grants(person, people))))
     url = URL(request.scope["path"] if is_shared else f"{request.scope['path']}?{LOCAL_ONLY}")
     return RedirectResponse(url.include_query_params(**query), 303)
 
 
-def _signs_in_person(grant: Grant, name: str) -> bool:
+def _signs_in_person(grant: AccessGrant, name: str) -> bool:
     """Return whether a grant is the person's link, or a requester's token, which also bears a person's name."""
     return (grant.kind == LINK or principals.REQUESTER in grant.keys) and is_same_person(grant.name, name)
 
 
-def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Grant]:
+def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[AccessGrant]:
     """Return the grants that a person may see and revoke: all for an operator, otherwise their own tokens."""
     if operator_principal(person):
         return people.grants.list_valid_grants()
@@ -268,7 +268,7 @@ def _token_roles(person: SignedInUser, faculties: Mapping[int, str], translate: 
     return roles
 
 
-def _token_role_in_words(token: Grant, roles: Mapping[str, str], translate: Translations) -> str:
+def _token_role_in_words(token: AccessGrant, roles: Mapping[str, str], translate: Translations) -> str:
     names = sorted(map(str, token.principals))
     return roles.get(" ".join(names)) or ", ".join(names) or translate("tokens.keys_revoked")
 

@@ -16,7 +16,7 @@ TRIAL_REQUESTS_MAX: Final = 20
 """A term with more requests than this has its courses, even if programs sent them one at a time."""
 
 
-class Step(NamedTuple):
+class SetupStep(NamedTuple):
     """A step, named by its translation key. `example` is the name of its example file in a URL, if it has one."""
 
     name: str
@@ -27,21 +27,21 @@ class Step(NamedTuple):
 
 def first_steps(
     person: SignedInUser | None, history: RequestHistory, map_builder: RoomMapBuilder, term: str
-) -> Sequence[Step]:
+) -> Sequence[SetupStep]:
     """Return all steps of an open term while any of them remains. Only operators can take them."""
     is_closed = term in history.terms and history.terms[term].closed_seq is not None
     if is_closed or operator_principal(person) is None:
         return ()
     query = {"periodo": term}
     steps = [
-        Step("rooms", url_with_query("/periodos", query), not map_builder.has_sample_rooms(term), example="aulas"),
-        Step("dates", url_with_query("/periodos/fechas", query), map_builder.calendar(term) is not None),
-        Step("requests", url_with_query("/pedir/lista", query), has_courses(history, term), example="cursos"),
+        SetupStep("rooms", url_with_query("/periodos", query), not map_builder.has_sample_rooms(term), example="aulas"),
+        SetupStep("dates", url_with_query("/periodos/fechas", query), map_builder.calendar(term) is not None),
+        SetupStep("requests", url_with_query("/pedir/lista", query), has_courses(history, term), example="cursos"),
     ]
     if all(step.is_done for step in steps):
         return ()
     # A term works without rules, so this step alone does not keep the list on the page.
-    return [*steps, Step("rules", url_with_query(RULES_PATH, query), history.rules(term) is not None)]
+    return [*steps, SetupStep("rules", url_with_query(RULES_PATH, query), history.rules(term) is not None)]
 
 
 def has_courses(history: RequestHistory, term: str) -> bool:

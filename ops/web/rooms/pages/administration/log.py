@@ -34,7 +34,7 @@ from ops.web.server import render_template, run_download_in_worker, translations
 from ops.web.sessions import current_user
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
 from projections.rooms.domain.term_calendar import parse_date
-from projections.rooms.history.booking import Step
+from projections.rooms.history.booking import BookingStep
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
 from projections.rooms.queries.import_summaries import summarize_import
@@ -276,7 +276,7 @@ def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
         )
 
 
-def _steps_in_words(steps: Iterable[Step], translate: Translations) -> Iterator[str]:
+def _steps_in_words(steps: Iterable[BookingStep], translate: Translations) -> Iterator[str]:
     for step in steps:
         # Events name a booking as it is called now, but a rename shows both names.
         booking = step.before if step.before.name != step.after.name else step.after.at(step.after.history.seq)

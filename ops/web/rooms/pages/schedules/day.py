@@ -48,13 +48,13 @@ NEARBY_DAYS: Final = 7
 """The page links to this many days before and after its own, so that last and next Tuesday are one click away."""
 
 
-class RoomRow(NamedTuple):
+class DayGridRow(NamedTuple):
     room: Room
     url: str
     blocks: Sequence[Block]
 
 
-class OtherTime(NamedTuple):
+class FreeInterval(NamedTuple):
     """An interval in which some rooms are free, offered if none is free in the one that was asked for."""
 
     times: str
@@ -97,7 +97,7 @@ def render_day_page(
         context.extent.start, context.extent.end, [*times, *filter(None, [search.free_interval])]
     )
     rows = [
-        RoomRow(
+        DayGridRow(
             room,
             context.url(audience.week_path, aula=room.id),
             builder.build_room_day_blocks(room, day, room_day, hours, search.free_interval),
@@ -145,7 +145,7 @@ def render_day_page(
 
 def _search_rooms(
     request: Request, context: ScheduleContext, search: DayFilter
-) -> tuple[list[Room], Sequence[OtherTime]]:
+) -> tuple[list[Room], Sequence[FreeInterval]]:
     """Return the rooms that pass all filters and, if none is free in the wanted interval, other times to suggest."""
     rooms = _matching_rooms(context, search) if context.schedule.covers(context.day) else []
     if search.free_interval is None:
@@ -170,7 +170,7 @@ def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
 
 def _nearest_free_intervals(
     request: Request, context: ScheduleContext, wanted: tuple[int, int], room_days: Mapping[Room, RoomDay]
-) -> list[OtherTime]:
+) -> list[FreeInterval]:
     """Return the nearest intervals of the wanted length in which some of the rooms are free."""
     unbookable_times = partial(context.builder.limits.unbookable_times, day=context.day)
     busy_times = [[*room_day.busy_times(), *unbookable_times(room)] for room, room_day in room_days.items()]
@@ -183,7 +183,7 @@ def _nearest_free_intervals(
             url = _day_grid_url(
                 request, context, context.day, desde=format_time_input(start), hasta=format_time_input(start + duration)
             )
-            found[start] = OtherTime(time_range_in_words(start, start + duration), count, url)
+            found[start] = FreeInterval(time_range_in_words(start, start + duration), count, url)
         if len(found) == OTHER_TIMES_MAX:
             break
     return [found[start] for start in sorted(found)]
