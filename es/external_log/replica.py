@@ -66,6 +66,7 @@ class ExternalLogReplica(Replica):
 
     _backup_factory = ExternalLogBackup
     following: ExternalLogBackup | None
+    """The state of the backup role, or None in another role."""
 
     def __init__(
         self,

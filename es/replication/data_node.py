@@ -95,6 +95,7 @@ class DataNode:
         identity = log.identity
         self.cluster_id = identity.cluster_id
         self.me = Member(identity.node, identity.incarnation)
+        """This node's name and the incarnation of its disk."""
         self.life = f"{self.me.node}.{now.wall_us:x}.{now.boot_us:x}"
         self.timing = timing
         self.chain = BatchChain(log)
@@ -113,6 +114,7 @@ class DataNode:
         self.last_ts_us = self.chain.head.ts_us
         self.witness_said_us: int | None = None
         self.out: list[Effect] = []
+        """The effects that the caller has yet to receive."""
         self.ignored: Counter[str] = Counter()
         self.has_left = False
         self.on_digest_point: Callable[[bytes, int], None] | None = None

@@ -108,7 +108,9 @@ class PrimaryRole:
         self._application_runner = ApplicationRunner(node)
         self.open_batch: BatchBuilder | None = None
         self.flights: deque[InFlightBatch] = deque()
+        """The sealed batches that have not committed yet, oldest first."""
         self.reads: deque[PendingRead] = deque()
+        """The answers that wait for an earlier batch to commit."""
         self.peers: dict[Member, PeerProgress] = {}
         self._highest_acked_seq: dict[Member, int] = {}
         self._replaced_members: set[Member] = set()

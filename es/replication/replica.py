@@ -96,7 +96,9 @@ class Replica:
         self.node = DataNode(log, machines, timing, now, begin)
         self.role = Role.FOLLOWING
         self.leading: PrimaryRole | None = None
+        """The state of the primary role, or None in another role."""
         self.following: BackupRole | None = self._backup_factory(self.node, now.boot_us)
+        """The state of the backup role, or None in another role."""
         self.started_us, self.started_wall_us = now
         self.failure: Exception | None = None
         """The exception that `submit` raised, if any. The state is then unknown, so the process must stop."""

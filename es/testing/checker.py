@@ -50,9 +50,12 @@ class InvariantChecker:
         self.committed_seq = 0
         self._hash_by_first_seq: dict[int, bytes] = {}
         self.born: dict[tuple[int, int], bytes] = {}
+        """The hash of each batch that was created, by epoch and first sequence number."""
         self.born_us: dict[bytes, int] = {}
+        """When each batch was created, by hash."""
         self.acknowledged_seq = 0
         self.promises: dict[int, bytes] = {}
+        """The batch hashes that were acknowledged to clients, by sequence number."""
 
     def on_promise(self, node: str, promised: int) -> None:
         """Check that the lowest epoch a node will follow never drops below the value once stored on its disk (I3)."""

@@ -106,6 +106,7 @@ class SimulatedNode:
         self.paused_until_us = 0
         self.flush_planned = False
         self.promised = -1
+        """The replica's promised epoch, as last reported to the checker."""
         self.heard: set[Member] = set()
         """Followers from which this node has received a current-epoch message since it last started."""
 

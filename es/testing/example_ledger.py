@@ -38,6 +38,7 @@ class Ledger:
     def __init__(self) -> None:
         self.total = 0
         self.credited: dict[str, tuple[int, int]] = {}
+        """The sequence number of each credit and the total after it, by request id."""
 
     def fresh(self) -> Ledger:
         return Ledger()

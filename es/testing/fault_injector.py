@@ -73,6 +73,7 @@ class FaultInjector:
         self.without = without
         self.struck = struck
         self.left_out = 0
+        """The number of faults that were skipped because they are in `without`."""
         self.stopped = False
         self.faults: Counter[str] = Counter()
         self.pairs: Counter[tuple[str, str]] = Counter()

@@ -18,6 +18,7 @@ class FaultProfile:
     loss: float = 0.02
     duplication: float = 0.02
     slow: float = 0.04
+    """The probability that a message is delayed."""
     slow_ms_max: int = 400
     fsync_stall: float = 0.004
     fsync_stall_ms_max: int = 1_500

@@ -40,10 +40,14 @@ class LedgerLoad(RetryingClients):
     def __init__(self, seed: int) -> None:
         generator = random.Random(f"load {seed}")
         self.reads = generator.choice((0.25, 0.25, 0.9))
+        """The probability that a command is a read."""
         super().__init__(generator, generator.choice((4, 10)))
         self.credited: dict[str, Credited] = {}
+        """The first reply to each credit, by request id."""
         self.floors: dict[str, int] = {}
+        """The last acknowledged sequence number when each credit was sent, by request id."""
         self.totals_asked: dict[tuple[int, int], ReadLowerBound] = {}
+        """The lower bound of each read, by client and command number."""
         self.highest_total = 0
         self.reads_made: list[CompletedRead] = []
 

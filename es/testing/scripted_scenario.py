@@ -163,6 +163,7 @@ class ScriptedCluster(ReplaceableWitnessCluster):
         self.client = ScriptedClient(vocabulary)
         self.held: list[HeldMessage] = []
         self.holding: set[tuple[str, str, str]] = set()
+        """The message type, sender and receiver of the messages to hold back."""
         self.lines: list[str] = []
         self.refusals: set[str] = set()
         super().__init__(SEED, lambda: [vocabulary.machine()], self.client, Timing(), CALM)

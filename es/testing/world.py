@@ -78,6 +78,7 @@ class SimulatedWorld:
         self.counts: Counter[str] = Counter()
         self.trace: list[str] | None = None
         self.cuts: Counter[tuple[str, str]] = Counter()
+        """The number of active partitions of each link, by sender and receiver."""
         self._scheduled_calls: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
         self._event_counter = 0
 

@@ -56,6 +56,7 @@ class LockTable(Generic[W]):
     def __init__(self) -> None:
         self.epoch = 0
         self.given = self.refused = 0
+        """`given` counts the granted locks, and `refused` the refused requests."""
         self.held: dict[str, _Lease] = {}
         """Current locks by group."""
 

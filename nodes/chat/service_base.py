@@ -35,9 +35,12 @@ class ServiceContext(NamedTuple):
 
     config: ClusterConfig
     own: ServiceConfig
+    """This service's configuration."""
     loop: Loop
     lines: PeerConnections
+    """The connections to other services."""
     reception: RequestValidator
+    """Validates the requests of clients and sends the replies."""
 
     @property
     def who(self) -> Principal:

@@ -121,6 +121,7 @@ class SubscriptionHub(Generic[S]):
             self._registry_fold.seq = begin.seq
         self.topics: dict[str, dict[Principal, OnlineUser[S]]] = {}
         self.people: dict[Principal, OnlineUser[S]] = {}
+        """The users and moderators that are online."""
         self.screens: OrderedDict[S, Subscriber[S]] = OrderedDict()
         """The subscribed client connections, ordered by last lease renewal, oldest first."""
 

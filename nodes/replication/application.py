@@ -114,6 +114,7 @@ class Application(NamedTuple):
 
     machine: Machine
     front: Callable[[FrontendContext], ApplicationFrontend]
+    """Creates the frontend, which serves the application's clients."""
     roles: RolePermissions
     read_models: Sequence[Projection] = ()
 

@@ -59,6 +59,7 @@ class AuthMonitor:
         self._monitor_stopped = False
         self._refusal_count = 0
         self.was_let_in = False
+        """Whether a handshake has succeeded."""
         self.was_there = False
         """Whether a process was listening: a TCP connection was accepted, if only by the remote kernel."""
         self.was_cut_off = False

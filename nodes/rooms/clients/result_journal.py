@@ -25,8 +25,10 @@ class ResultJournal:
     def __init__(self) -> None:
         self.statuses: Counter[str] = Counter()
         self.begun = 0
+        """The number of transactions that the load's clients have started."""
         self.accepted: list[ObservedAllocation] = []
         self.spans: list[RequestSpan] = []
+        """The start, end and event of each request, for checking their order."""
         self.contradictions: list[str] = []
         self.new_result: FirstResultOfEpoch | None = None
         self._awaited_epoch: int | None = None

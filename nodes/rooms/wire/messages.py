@@ -71,6 +71,7 @@ class ProgramRequest(NamedTuple):
     partial: bool = False
     fit: Requirements | None = None
     checks: bool = False
+    """Refuse the request if it looks like a mistake."""
     planned: str | None = None
     planned_only: bool = False
     attribution: Attribution | None = None

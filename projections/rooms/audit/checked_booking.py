@@ -20,6 +20,7 @@ class CheckedBooking:
     hours: tuple[int, ...]
     weeks: int
     granted: int
+    """The number of rooms granted, which is the most that it may have at one time."""
     rooms: dict[str, int]
     as_labs: set[str]
     request: Requirements = ANY

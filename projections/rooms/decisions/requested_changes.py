@@ -64,6 +64,7 @@ class AffectedAllocation:
     key: TransactionKey
     label: str
     stored: TransactionOutcome
+    """The outcome of its transaction before the correction."""
     fit: Requirements
     original: Placements
     placements: Placements

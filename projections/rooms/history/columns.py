@@ -125,7 +125,9 @@ class RequestColumns:
         self._text_ids: dict[int, str] = {}
 
         self.askers = InternedValues[Requester]()
+        """The distinct programs that sent requests."""
         self.wishes = ParameterTable()
+        """The distinct parameters of requests."""
         self.notes = InternedValues[NonRequestEvent]()
         self.kinds = bytearray()
         """For each event, an index into KINDS."""

@@ -91,6 +91,7 @@ class FinalReply(NamedTuple):
     attempts: int
     began_us: int
     us: int
+    """The time from the first attempt to the reply, in µs."""
 
 
 class FailoverTiming(NamedTuple):

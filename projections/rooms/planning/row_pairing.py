@@ -80,6 +80,7 @@ class RowPairing:
         self._is_unchanged, self._booking_matches_row, self._may_change = is_unchanged, has_values, may_change
         self.faculty_ids = {row.request.faculty_id for row in rows}
         self.paired: set[TermBooking] = set()
+        """The bookings that have been matched to a row."""
 
     def run(self) -> None:
         all_rows, own = self._rows, [booking for booking in self._bookings if self.is_from_this_list(booking)]

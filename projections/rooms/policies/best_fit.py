@@ -40,6 +40,7 @@ class CatalogIndex(NamedTuple):
     buildings: Sequence[RoomSearchArea]
     labs: int
     joined: int
+    """A bitmask of the positions of the rooms that consist of parts."""
     labelled: Mapping[str, int]
     seats: Sequence[int]
     with_seats: Sequence[int]

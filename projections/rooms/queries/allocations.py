@@ -66,6 +66,7 @@ class Allocation:
     labs: list[str]
     mobile: list[str]
     confirmed: int
+    """The time of the confirmation."""
     epoch: int
     seq: int
     hash: str

@@ -78,6 +78,7 @@ class UtilizationQuery:
     def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
         proration = _Proration(past, term, hours)
         self.stays: Sequence[RoomUsage] = list(_room_usages(past, term, proration))
+        """The use of each room by each allocation."""
         self._closed_minutes = proration.closed_minutes()
         self._weekly_minutes = SLOT_MINUTES * slots_in_common(hours, hours)
         self._rooms = {usage.room for usage in self.stays}
