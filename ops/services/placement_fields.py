@@ -28,7 +28,8 @@ def non_empty_fields(**fields: Any) -> dict[str, Any]:
 
 def non_empty_columns(rows: Sequence[Mapping[str, Any]], optional_columns: Iterable[str]) -> list[str]:
     """Return those optional columns that have a value in any row."""
-    return [name for name in optional_columns if any(row.get(name) for row in rows)]
+    present = set[str]().union(*rows)  # most optional columns are in no row, and need no search
+    return [name for name in optional_columns if name in present and any(row.get(name) for row in rows)]
 
 
 def with_displayed_name(row: Mapping[str, Any]) -> dict[str, Any]:
