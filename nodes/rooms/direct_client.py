@@ -288,8 +288,8 @@ class _Channel(PersistentConnections):
                 # The frequent effects come first, and are not destructured by the pattern, which is slow.
                 case RecordLatency():
                     if effect.leg == "program":
-                        client.latencies.observe(effect.us)
-                        client.recent_latencies.observe(effect.us, effect.ended_us)
+                        client.latencies.observe(effect.duration_us)
+                        client.recent_latencies.observe(effect.duration_us, effect.ended_us)
                 case SubmitToServer():
                     self.submit(*effect)
                 case AnswerProgram():
@@ -311,8 +311,8 @@ class _Channel(PersistentConnections):
 
     def _on_ready(self, server: str, now: ClockReading) -> None:
         dealer = self._dealers[server]
-        if server in self.full and int(dealer.get(zmq.EVENTS)) & zmq.POLLOUT:
-            self.full.remove(server)
+        if server in self.blocked_servers and int(dealer.get(zmq.EVENTS)) & zmq.POLLOUT:
+            self.blocked_servers.remove(server)
             self._register_socket(server)
         for frames in drain(dealer):
             for message in wire.decode_answers(frames[-1]).messages:

@@ -43,8 +43,8 @@ class DealerUplink(PersistentConnections):
         self._shell.loop.register(self._shell.dealers[server], on_ready, until_writable=until_writable)
 
     def _on_ready(self, server: str, now: ClockReading) -> None:
-        if server in self.full and self._shell.can_send_to(server):
-            self.full.remove(server)
+        if server in self.blocked_servers and self._shell.can_send_to(server):
+            self.blocked_servers.remove(server)
             self._register_socket(server)
         messages = drain(self._shell.dealers[server])
         now = self._shell.loop.clock()  # read again: messages may have arrived while draining

@@ -26,21 +26,21 @@ class FinishedTransaction(NamedTuple):
 
     reserve: Reserve
     is_stored: bool | None
-    unanswered: int
+    unanswered_count: int
     stale_refusals: int
     stored_result: tuple[Reserve, Receipt] | None
 
     @property
     def may_get_late_result(self) -> bool:
         """Whether its result may still arrive and be mistaken for that of a new request with the same id."""
-        return self.is_stored is None or (self.is_stored and self.unanswered > 0)
+        return self.is_stored is None or (self.is_stored and self.unanswered_count > 0)
 
     def may_be_retried_by(self, reserve: Reserve) -> bool:
         """Return whether its stored result, if that arrives again, can only be the servers' answer to `reserve`.
 
         They count some other requirements as a retry: amended ones, and dates that round to the same weeks.
         """
-        if self.stored_result is None or self.is_stored is None or self.unanswered:
+        if self.stored_result is None or self.is_stored is None or self.unanswered_count:
             return False
         return self.stored_result[0].differs_only_in_requirements(reserve)
 
@@ -79,7 +79,11 @@ def _add_bounded(
     transaction_id = transaction.reserve.transaction_id
     transactions.pop(transaction_id, None)
     transactions[transaction_id] = FinishedTransaction(
-        transaction.reserve, is_stored, transaction.unanswered, transaction.stale_refusals, transaction.stored_result
+        transaction.reserve,
+        is_stored,
+        transaction.unanswered_count,
+        transaction.stale_refusals,
+        transaction.stored_result,
     )
     if len(transactions) > size_max:
         transactions.popitem(last=False)

@@ -135,7 +135,7 @@ class FacultyShell:
         """The replies of this loop iteration to requests that came in arrays."""
         self._unreachable_servers = UnreachableServers(config.servers)
         self._make_uplink = make_uplink
-        self.calls = Reconnector(loop, context)
+        self.reconnector = Reconnector(loop, context)
         self.endpoint = faculty.endpoint
         self._next_maintenance_us = self._core_due_us = 0
         self._unwatched_server: str | None = None
@@ -169,7 +169,7 @@ class FacultyShell:
             for name, endpoint in self.servers.items()
         }
         for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
-            self.calls.watch_socket(socket)
+            self.reconnector.watch_socket(socket)
         self._uplink = self._make_uplink(self)
         self._is_connected = True
 
@@ -189,7 +189,7 @@ class FacultyShell:
             "one_round_trip": self._faculty_config.uses_one_round_trip,
             "endpoint": self._faculty_config.endpoint,
             "follows": self.core.active_server,
-            "unreached": self._unreachable_servers.unreached,
+            "unreached": self._unreachable_servers.addresses,
             "epoch": self.core.epoch,
             "in_flight": self.core.in_flight,
             "recent_latencies_us": self._recent_latencies.counts(read_clock().boot_us),
@@ -233,9 +233,9 @@ class FacultyShell:
         self._unreachable_servers.check(
             self.can_send_to, lambda server: self.core.has_recent_heartbeat(server, now), now.boot_us
         )
-        self.core.unreached = self._unreachable_servers.unreached
+        self.core.unreachable_addresses = self._unreachable_servers.addresses
         self.metrics.ignored["timing_lost"] = self._latency_file.lost_count
-        self.metrics.ignored["called_again"] += self.calls.tick(now)
+        self.metrics.ignored["called_again"] += self.reconnector.tick(now)
         if self._authenticator.tick(now):
             if (
                 self._authenticator.key_fingerprint != self._listener_key_fingerprint
@@ -291,7 +291,7 @@ class FacultyShell:
             if server != self._unwatched_server:
                 self.loop.unregister(heartbeat_socket)
         for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
-            self.calls.unwatch_socket(socket)
+            self.reconnector.unwatch_socket(socket)
             socket.close()
 
     def _watch_heartbeats(self) -> None:
@@ -306,7 +306,7 @@ class FacultyShell:
             self._watch_heartbeats()
             for server in self._heartbeat_sockets:
                 self._on_heartbeats(server, now)
-        refused_before = self._program_queues.refused
+        refused_before = self._program_queues.refused_count
         for message in self._listener.messages(READ_MESSAGES_MAX):
             # A request is an empty delimiter frame followed by one payload.
             if len(message.parts) != 2 or len(message.parts[0]):
@@ -320,7 +320,7 @@ class FacultyShell:
                 session, principal or session, authorized_program_id, payload, now, allows_arrays
             ):
                 self._execute_effects(effects)
-        if self._program_queues.refused != refused_before:
+        if self._program_queues.refused_count != refused_before:
             self._listener.pause_reading(now.boot_us + REST_US)
             self._next_maintenance_us = min(self._next_maintenance_us, now.boot_us + REST_US)
 

@@ -69,7 +69,7 @@ class _QueuedPayload(Generic[S]):
 class ProgramQueues(Generic[S]):
     """Queue programs' requests between a faculty's socket and its core.
 
-    `ignored` counts dropped and malformed messages by reason, and `refused` those whose program's queue was full.
+    `ignored` counts dropped and malformed messages by reason, and `refused_count` those whose program's queue was full.
     `refuse_if_revoked(session)` returns whether the session's key was revoked. `on_failure` receives the exception
     that a request caused; the request is dropped.
     """
@@ -87,7 +87,7 @@ class ProgramQueues(Generic[S]):
         self._in_flight_max = UNDER_WAY_MAX[pattern]
         self._core = core
         self._ignored_counts = ignored
-        self.refused = 0
+        self.refused_count = 0
         self.queues: FairQueue[_QueuedPayload[S]] = FairQueue(
             limits,
             self._process_payload,
@@ -116,7 +116,7 @@ class ProgramQueues(Generic[S]):
         is_array = allows_arrays and starts_array(payload)
         queued = _QueuedPayload(session, identity, authorized_program_id, payload, now.boot_us, is_array)
         for refused in self.queues.add(identity, queued, len(payload), now.boot_us):
-            self.refused += 1
+            self.refused_count += 1
             # Refusing each request of an array would multiply the work that a flood causes.
             if not refused.is_array and self.queues.may_answer_refused(len(refused.payload)):
                 self._dispatch(self._core.refuse_excess_request, refused, 1, now)

@@ -32,7 +32,7 @@ class PersistentConnections(ABC):
 
     def __init__(self) -> None:
         self._unsent_messages: dict[str, tuple[str, Reserve | Answer]] = {}
-        self.full: set[str] = set()
+        self.blocked_servers: set[str] = set()
         """Servers whose socket is full. The subclass removes a server when its socket is writable again."""
 
     @abstractmethod
@@ -52,7 +52,7 @@ class PersistentConnections(ABC):
     def flush(self) -> None:
         outbox: dict[str, dict[str, Reserve | Answer]] = {}
         for transaction_id, (server, message) in self._unsent_messages.items():
-            if server not in self.full:
+            if server not in self.blocked_servers:
                 outbox.setdefault(server, {})[transaction_id] = message
         for server, messages in outbox.items():
             encoded_messages = [wire.encode(message, Encoding.MSGPACK) for message in messages.values()]
@@ -61,7 +61,7 @@ class PersistentConnections(ABC):
                 encoded_messages, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX
             ):
                 if not self.send(server, payload):  # earlier payloads are resent too, which is idempotent
-                    self.full.add(server)
+                    self.blocked_servers.add(server)
                     break
             else:
                 for transaction_id in messages:

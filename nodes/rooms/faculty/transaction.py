@@ -14,13 +14,13 @@ from projections.rooms.commands import ACK_TIMEOUT, Answer, Days, Proposal, Rese
 class Transaction:
     """A request that has no result yet.
 
-    routes               programs that wait for its result
-    conflicting_routes   programs that sent a different request with the same id
-    contacted_servers    servers that it was sent to
-    unanswered           messages that may still get a response, including those of earlier requests with the id
-    stale_refusals       how many of the next refusals may belong to a different request with the id
-    stored_result        the last request with the id that had a stored result, and its receipt
-    days                 the days that the proposal repeated, which the reply to its acceptance lacks
+    routes              programs that wait for its result
+    conflicting_routes  programs that sent a different request with the same id
+    contacted_servers   servers that it was sent to
+    unanswered_count    messages that may still get a response, including those of earlier requests with the id
+    stale_refusals      how many of the next refusals may belong to a different request with the id
+    stored_result       the last request with the id that had a stored result, and its receipt
+    days                the days that the proposal repeated, which the reply to its acceptance lacks
     """
 
     reserve: Reserve
@@ -37,7 +37,7 @@ class Transaction:
     was_redirected: bool = False
     attempts: int = 0
     refusals: int = 0
-    unanswered: int = 0
+    unanswered_count: int = 0
     stale_refusals: int = 0
     stored_result: tuple[Reserve, Receipt] | None = None
     days: Days | None = None

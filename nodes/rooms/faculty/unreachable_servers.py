@@ -14,13 +14,13 @@ SILENT_US: Final = 2_000_000
 
 
 class UnreachableServers:
-    """Track unresponsive addresses in `unreached`, by server name, and log every change."""
+    """Track the unresponsive `addresses` by server name, and log every change."""
 
     def __init__(self, servers: Sequence[ServerConfig]) -> None:
         self._servers = servers
         self._silent_since_us: dict[str, int] = {}
         self._next_check_us = 0
-        self.unreached: Mapping[str, Sequence[str]] = {}
+        self.addresses: Mapping[str, Sequence[str]] = {}
 
     def check(
         self, accepts_requests: Callable[[str], bool], sends_heartbeats: Callable[[str], bool], now_us: int
@@ -42,9 +42,9 @@ class UnreachableServers:
             ]
             if silent_endpoints:
                 unreached[server.name] = silent_endpoints
-            if silent_endpoints != self.unreached.get(server.name, []):
+            if silent_endpoints != self.addresses.get(server.name, []):
                 self._log_change(server.name, silent_endpoints)
-        self.unreached = unreached
+        self.addresses = unreached
 
     def _is_silent(self, endpoint: str, responds: bool, now_us: int) -> bool:
         if responds:

@@ -34,7 +34,7 @@ class VirtualDealerUplink(PersistentConnections):
 
         A simulated send buffer stays full for only one loop iteration.
         """
-        self.full.clear()
+        self.blocked_servers.clear()
         super().flush()
 
     def accept_reply_on(self, route: bytes) -> bool:

@@ -759,7 +759,7 @@ def reasons(effects: list[Effect]) -> list[str | None]:
 def test_timeout_message_reports_what_a_passive_server_is_waiting_for() -> None:
     """The server's own explanation takes precedence over the other server being unreachable."""
     faculty = Faculty()
-    faculty.core.unreached = {"a": [ENDPOINTS["a"]]}
+    faculty.core.unreachable_addresses = {"a": [ENDPOINTS["a"]]}
     faculty.ask()
     faculty.ms = ANSWER_MS
     faculty.heartbeat("b", active=False, waits_for="the witness does not answer")
@@ -772,14 +772,14 @@ def test_timeout_message_ignores_the_last_status_of_a_silent_server() -> None:
     faculty.heartbeat("b", active=False, waits_for="the witness does not answer")
     faculty.ask()
     faculty.ms = ANSWER_MS
-    faculty.core.unreached = {"b": [ENDPOINTS["b"], "tcp://127.0.0.1:7010"]}
+    faculty.core.unreachable_addresses = {"b": [ENDPOINTS["b"], "tcp://127.0.0.1:7010"]}
     [reason] = reasons(faculty.core.tick(faculty.now))
     unreachable_text = "server b does not answer at tcp://127.0.0.1:5565 or tcp://127.0.0.1:7010"
     assert reason == f"no active server is known; {unreachable_text}"
 
 
 def test_timeout_message_omits_an_unreachable_server_that_the_faculty_is_not_using(faculty: Faculty) -> None:
-    faculty.core.unreached = {"b": [ENDPOINTS["b"]]}
+    faculty.core.unreachable_addresses = {"b": [ENDPOINTS["b"]]}
     faculty.ask()
     [reason] = reasons(faculty.advance(ANSWER_MS))
     assert reason == f"no definite result within {ANSWER_MS} ms; retry with the same transaction id"

@@ -164,7 +164,7 @@ def test_queue_overflow_gets_a_few_busy_replies_and_the_rest_is_counted(programs
         programs.enqueue("flooder", payload)
     assert (len(programs.answers), programs.ignored[BACKLOG_FULL]) == (REFUSALS_MAX, 3)
     assert {(sender, res.code) for sender, res in programs.answers} == {("flooder", "BUSY")}
-    assert programs.backlogs.refused == REFUSALS_MAX + 3
+    assert programs.backlogs.refused_count == REFUSALS_MAX + 3
 
 
 def test_unexpected_exception_drops_one_request_and_frees_its_in_flight_slot(monkeypatch) -> None:
@@ -247,4 +247,4 @@ def test_array_of_too_many_requests_is_refused_as_a_whole(programs: Programs) ->
 def test_array_beyond_a_full_queue_is_dropped(programs: Programs) -> None:
     for _ in range(QUEUE_MESSAGES_MAX + 1):
         programs.enqueue("flooder", array_of("t1", "t2"))
-    assert (programs.answers, programs.ignored[BACKLOG_FULL], programs.backlogs.refused) == ([], 1, 1)
+    assert (programs.answers, programs.ignored[BACKLOG_FULL], programs.backlogs.refused_count) == ([], 1, 1)

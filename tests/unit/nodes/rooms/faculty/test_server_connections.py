@@ -61,7 +61,7 @@ def test_blocked_messages_are_sent_with_newer_ones_once_there_is_room() -> None:
     uplink.has_room = True
     uplink.flush()
     assert uplink.sent == [("b", ["t2"])]
-    uplink.full.remove("a")
+    uplink.blocked_servers.remove("a")
     uplink.flush()
     uplink.flush()
     assert uplink.sent == [("b", ["t2"]), ("a", ["t1", "t3"])]
