@@ -44,9 +44,15 @@ def _intervals_during(hours: Hours, boundaries: int) -> tuple[int, ...]:
     intervals: list[int] = []
     for start, end in meetings(hours):
         first = _interval_at(start, boundaries)
-        window = boundaries >> first & (1 << end - first) - 1
-        intervals += [first + offset for offset in positions_in(window)]
+        intervals += _slots_in(boundaries >> first & (1 << end - first) - 1, first)
     return tuple(intervals)
+
+
+def _slots_in(slot_mask: int, first: int) -> Sequence[int]:
+    """Return the slots of a bitmask whose lowest bit stands for the slot `first`."""
+    if not slot_mask & slot_mask + 1:  # with irregular meeting times, every slot soon becomes a boundary
+        return range(first, first + slot_mask.bit_length())
+    return [first + offset for offset in positions_in(slot_mask)]
 
 
 class Timetable:
