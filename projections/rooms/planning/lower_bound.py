@@ -6,7 +6,7 @@ use only m < n rooms between them, and every plan then leaves at least n - m of 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from projections.rooms.domain.catalog import positions_in
@@ -38,7 +38,7 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
     rooms = assignment.rooms
     matching = {
         lowest_set_bit(problem.parts[rooms[member]]): member
-        for member in positions_in(sections)
+        for member in _members_of_large_set(sections)
         if rooms[member] != NO_ROOM
     }
     disjoint_sets: list[HallSet] = []
@@ -50,6 +50,15 @@ def hall_sets(assignment: Assignment, slot: int, among: int = -1) -> Sequence[Ha
                 competitors, contested_rooms = competitors | other.sections, contested_rooms | other.rooms
             disjoint_sets.append(HallSet(slot, competitors, contested_rooms))
     return disjoint_sets
+
+
+def _members_of_large_set(sections: int) -> Iterator[int]:
+    """Yield what `positions_in` does, without copying a bitmask of thousands of sections for each of its members."""
+    digits = f"{sections:b}"[::-1]
+    member = digits.find("1")
+    while member >= 0:
+        yield member
+        member = digits.find("1", member + 1)
 
 
 def _augment_matching(assignment: Assignment, matching: dict[int, int], section: int) -> tuple[int, int] | None:
