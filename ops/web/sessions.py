@@ -64,7 +64,7 @@ class LoginRequiredMiddleware:
             await self._app(scope, receive, send)
             return
         connection = HTTPConnection(scope)
-        connection.state.people = self._user_sessions
+        connection.state.sessions = self._user_sessions
         connection.state.person = person = self._authenticate(connection)
         path = scope["path"]  # what the router matches; `connection.url` also depends on the Host header
         if not needs_session(path, self._exempt_prefixes):
@@ -148,8 +148,8 @@ def build_routes(page: Page) -> Sequence[BaseRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
     def render_form(request: Request, status: int, next_url: str, code: str = "", **values: Any) -> Response:
-        people: UserSessions = request.state.people
-        values = {"error": None, "link_command": people.sign_in_link_command} | values
+        sessions: UserSessions = request.state.sessions
+        values = {"error": None, "link_command": sessions.sign_in_link_command} | values
         return page(request, "sign_in.html", status, to=next_url, typed=code, **values)
 
     async def show_form(request: Request) -> Response:
@@ -157,21 +157,21 @@ def build_routes(page: Page) -> Sequence[BaseRoute]:
 
     async def sign_in(request: Request) -> Response:
         form = await read_form(request)
-        people: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         next_url = str(form.get("to", "/"))
         code = str(form.get("code", ""))
         response = RedirectResponse(_safe_redirect_target(next_url), 303)
         if (person := current_user(request)) is not None and person.code_hash == hash_sign_in_code(code):
             return response  # the link is the only address that some people have
-        link = people.grants.find(LINK, hash_sign_in_code(code))
+        link = sessions.grants.find(LINK, hash_sign_in_code(code))
         if link is not None and link.used_us is None and "automatico" in form:
             # Mail scanners run a page's scripts, but press no buttons.
             return render_form(request, 200, next_url, code, invited=link.name)
         try:
-            cookie = await run_in_threadpool(people.sign_in, code)
+            cookie = await run_in_threadpool(sessions.sign_in, code)
         except NoPrimary:
             return render_form(request, 503, next_url, code, error="session.no_primary")
-        if cookie is None and link is None and people.grants.log.is_behind():
+        if cookie is None and link is None and sessions.grants.log.is_behind():
             # The link may be newer than this interface's log. A 503 makes a proxy try another interface.
             return render_form(request, 503, next_url, code, error="session.unknown_code")
         if cookie is None:
@@ -180,11 +180,11 @@ def build_routes(page: Page) -> Sequence[BaseRoute]:
         return response
 
     async def sign_out(request: Request) -> Response:
-        people: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         cookie, is_shared = request.cookies.get(cookie_name(request), ""), True
-        if (person := people.user_for_cookie(cookie)) is not None:
+        if (person := sessions.user_for_cookie(cookie)) is not None:
             with suppress(GrantRefused):  # the session has ended already
-                is_shared = await run_in_threadpool(people.sign_out, person, cookie)
+                is_shared = await run_in_threadpool(sessions.sign_out, person, cookie)
         response = RedirectResponse(SIGN_IN if is_shared else f"{SIGN_IN}?{LOCAL_ONLY}", 303)
         response.delete_cookie(cookie_name(request))
         return response

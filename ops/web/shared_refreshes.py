@@ -81,7 +81,7 @@ class SharedRefreshMiddleware:
 
     async def _render_view(self, scope: Scope, view: _RenderingKey) -> list[Message]:
         headers = Headers({"host": view.host, "accept-language": view.language, REFRESH_HEADER: "1"}).raw
-        state = {"people": scope["state"]["people"], "person": SignedInUser(None, "", view.principals, "-")}
+        state = {"sessions": scope["state"]["sessions"], "person": SignedInUser(None, "", view.principals, "-")}
         messages: list[Message] = []
 
         async def collect_message(message: Message) -> None:

@@ -62,7 +62,7 @@ def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
         """Create a sign-in link with the host name that the operator's browser used, and add it to the audit trail."""
         operator = current_user(request)
         assert operator is not None, "this route requires a signed-in person"
-        request.state.people.record_in_audit_trail(operator, "made a link", whose=str(person))
+        request.state.sessions.record_in_audit_trail(operator, "made a link", whose=str(person))
         host = f"{request.url.scheme}://{request.headers['host']}"
         return f"{host}{chat_page_path(person.name)}#{people.create_sign_in_code(person)}"
 

@@ -40,7 +40,7 @@ class Site:
         headers = [(b"host", b"localhost"), (b"cookie", cookie.encode())]
         headers += [(REFRESH_HEADER.lower().encode(), b"1")] * is_refresh
         scope = {"type": "http", "method": method, "scheme": "http", "path": path, "query_string": query}
-        scope |= {"headers": headers, "state": {"people": None, "person": person}}
+        scope |= {"headers": headers, "state": {"sessions": None, "person": person}}
         messages = asyncio.Queue()
         await self.middleware(scope, None, messages.put)
         messages.get_nowait()

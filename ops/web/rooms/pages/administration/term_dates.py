@@ -87,7 +87,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
         except InvalidDates as error:
             return await show_dates_form(request, _describe_date_error(error, translate), form)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         answer = await sender.send_admin_command(
             operator, change, partial(sessions.record_in_audit_trail, person, "set term dates", term=term), person
         )

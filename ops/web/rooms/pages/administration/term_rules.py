@@ -81,7 +81,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         fields, errors = _parse_form(values, map_builder.catalog(term), translate)
         if errors:
             return render_form(request, term, values, errors)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(sessions.record_in_audit_trail, person, "set term rules", term=term)
         reply = await sender.send_admin_command(
             person.operator, RulesRequest(str(uuid4()), term, **fields), note, person

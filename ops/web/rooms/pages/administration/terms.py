@@ -176,7 +176,7 @@ def build_routes(
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         rooms = tuple(upload.room_import.catalog.current_rooms)
         command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(sessions.record_in_audit_trail, person, "gave a term its rooms", term=command.term)
         answer = await sender.send_admin_command(operator, command, note, person)
         if answer is None or isinstance(answer, Res):
@@ -206,7 +206,7 @@ def build_routes(
         url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
         if typed_name != name:
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
         answer = await sender.send_admin_command(
             operator, command, partial(sessions.record_in_audit_trail, person, "closed a term", term=name), person
@@ -222,7 +222,7 @@ def build_routes(
             raise HTTPException(403)
         if name not in map_builder.terms():
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
-        note = partial(request.state.people.record_in_audit_trail, person, "chose the current term", term=name)
+        note = partial(request.state.sessions.record_in_audit_trail, person, "chose the current term", term=name)
         answer = await sender.send_admin_command(
             operator, DirectoryRequest(str(uuid4()), CurrentTermChosen(name)), note, person
         )

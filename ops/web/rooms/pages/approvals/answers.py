@@ -84,7 +84,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
             except InvalidAnswer as error:
                 form_url = request_url(booking.number) if len(bookings) == 1 else "/hoy"
                 return _redirect_unchanged(form_url, translate(f"approvals.invalid.{error.code}", room=room))
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         transactions = [booking.transaction_id for booking in bookings]
         sessions.record_in_audit_trail(person, "answered requests", transactions=transactions, accept=approve)
         answers = await answer_requests(config, follower, person, planned)

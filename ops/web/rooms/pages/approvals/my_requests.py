@@ -67,7 +67,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 
     async def withdraw_request(request: Request) -> Response:
         form, booking, person = await read_form(request), require_own_booking(request), _requester(request)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(sessions.record_in_audit_trail, person, "withdrew a request", transaction=booking.transaction_id)
         answer = Answer(booking.transaction_id, booking.faculty_id, accept=False)
         reply, url = await sender.decide(booking.faculty_id, answer, note, person), request_url(booking.number)
@@ -87,7 +87,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         command = _build_cancellation(booking, base, str(form.get("sesion", "")))
         if command is None:
             return RedirectResponse(f"{url}?rechazo=NO_FUTURE_MEETING", 303)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(sessions.record_in_audit_trail, person, "cancelled meetings", transaction=booking.transaction_id)
         reply = await sender.send_admin_command(principals.REQUESTER, command_to_request(command), note, person)
         if isinstance(reply, TermChangeReply) or (isinstance(reply, Res) and reply.code == RELEASED):

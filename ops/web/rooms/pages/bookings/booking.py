@@ -181,7 +181,7 @@ def build_routes(
             # On a phone, the rooms and their problem are below the other fields.
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
             return RedirectResponse(url_with_query(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(
             sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
         )

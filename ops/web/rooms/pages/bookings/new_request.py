@@ -151,7 +151,7 @@ def build_routes(
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
         program_request = request_from_form(values, time_input, values["periodo"] or None)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(
             sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
         )
@@ -192,7 +192,7 @@ def build_routes(
         if program_id is None:
             return _redirect(PATH, values | {"rechazo": "NEW_PROGRAM"})
         reserve = build_hold_request(config, faculty_id, program_id, program_request)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(
             sessions.record_in_audit_trail, person, "had rooms held", faculty=faculty_id, transaction=values["id"]
         )

@@ -84,7 +84,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if not selected_rooms and len(lifecycle.rooms) > 1:
             return RedirectResponse(f"{url}&mal=aula", 303)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(
             sessions.record_in_audit_trail,
             person,
@@ -112,7 +112,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         accept = (await read_form(request)).get("respuesta") == "si"
         if person is None or not person.may_act_as(principals.faculty(lifecycle.faculty_id)):
             raise HTTPException(403)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         note = partial(
             sessions.record_in_audit_trail,
             person,

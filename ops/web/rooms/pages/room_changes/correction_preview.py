@@ -147,7 +147,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         ):
             return conflict
         assert person is not None, "require_pending_correction requires a signed-in user"
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         action = f"corrected a term: {pending_correction.origin.kind}"
         note = partial(
             sessions.record_in_audit_trail,

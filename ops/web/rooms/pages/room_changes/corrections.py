@@ -209,7 +209,7 @@ def build_routes(
     async def apply_correction(
         request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
     ) -> Response:
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         person, action = current_user(request), f"corrected a term: {action_name}"
         assert person is not None, "checked by _require_permission"
         note = partial(

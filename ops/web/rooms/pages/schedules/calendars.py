@@ -137,17 +137,17 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     async def create_or_revoke_feeds(request: Request) -> Response:
         person, form = _require_operator(request), await read_form(request)
         selection = read_selection(request)
-        people: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         if "revoca" in form:
-            feeds = [feed for feed in people.grants.list_valid_grants(FEED) if feed.id == form["revoca"]]
-            is_shared = await asyncio.to_thread(revoke_grants, people, person, feeds)
+            feeds = [feed for feed in sessions.grants.list_valid_grants(FEED) if feed.id == form["revoca"]]
+            is_shared = await asyncio.to_thread(revoke_grants, sessions, person, feeds)
             url = f"{PATH}?{urlencode(selection.query)}"
             return RedirectResponse(url if is_shared else f"{url}&{LOCAL_ONLY}", 303)
         if selection.feed_subject is None:
             raise HTTPException(400)
-        create = partial(people.grants.create_feed, *selection.feed_subject, person.audit_name, person.attribution)
+        create = partial(sessions.grants.create_feed, *selection.feed_subject, person.audit_name, person.attribution)
         created, path, _ = await asyncio.to_thread(create)
-        people.record_in_audit_trail(person, "created a calendar feed", feed=created.id, **selection.names)
+        sessions.record_in_audit_trail(person, "created a calendar feed", feed=created.id, **selection.names)
         # No redirect: it would put the code in a URL that proxies log.
         return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
 

@@ -205,7 +205,7 @@ class _ImportPages:
             raise HTTPException(403)
         confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
         if not await job.unknown_faculties.add_offered_faculties(
-            self._command_sender, person, confirmed_names, request.state.people
+            self._command_sender, person, confirmed_names, request.state.sessions
         ):
             return RedirectResponse(f"{PATH}/{key}", 303)
         parsed_file, unknown_faculties = await run_in_threadpool(job.unknown_faculties.reparse_file)
@@ -334,7 +334,7 @@ class _ImportPages:
             (preview.moves and operator is None) or not may_change_existing_requests(person, preview)
         ):
             raise HTTPException(403)
-        sessions: UserSessions = request.state.people
+        sessions: UserSessions = request.state.sessions
         sessions.record_in_audit_trail(person, "sent a list of requests", term=job.term, requests=len(job.requests))
         if job.submission is None:
             own_sender = sender_for_user(self._config, self._follower, person)
