@@ -54,7 +54,7 @@ def _nonempty_type(field_type: FieldType, *, allows_all: bool = False) -> FieldT
         assert field_type.write is not None
         return field_type.write(value) or (ALL if allows_all else [])
 
-    return FieldType(read_value, write_value, field_type.description)
+    return FieldType(read_value, write_value, field_type.words)
 
 
 def _read_map(schema: MessageSchema, value: Any) -> Any:

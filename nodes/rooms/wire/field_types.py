@@ -103,13 +103,13 @@ def _read_weeks(value: Any) -> Weeks:
     return parse_week_ranges(value)
 
 
-HOURS: Final = FieldType(_read_hours, hour_texts, description=f"up to {MEETINGS_MAX} texts such as `MO 08:00-09:50`")
-WEEKS: Final = FieldType(_read_weeks, week_texts, description=f"up to {WEEK_TEXTS_MAX} texts such as `1-7` or `9`")
+HOURS: Final = FieldType(_read_hours, hour_texts, words=f"up to {MEETINGS_MAX} texts such as `MO 08:00-09:50`")
+WEEKS: Final = FieldType(_read_weeks, week_texts, words=f"up to {WEEK_TEXTS_MAX} texts such as `1-7` or `9`")
 _RoomId = Annotated[str, Meta(min_length=1, max_length=TEXT_CHARS_MAX)]
 ROOM_IDS: Final = FieldType(
-    _read_rooms, description="room ids", annotation=Annotated[tuple[_RoomId, ...], Meta(max_length=ROOMS_MAX)]
+    _read_rooms, words="room ids", annotation=Annotated[tuple[_RoomId, ...], Meta(max_length=ROOMS_MAX)]
 )
-LABELS: Final = FieldType(_read_labels, description=f"up to {LABELS_ASKED_MAX} labels")
+LABELS: Final = FieldType(_read_labels, words=f"up to {LABELS_ASKED_MAX} labels")
 OPTIONAL_NAME: Final = nullable(NAME)
 _ANSWERS: Final = {"ACCEPT": True, "REJECT": False}
 
@@ -142,7 +142,7 @@ ATTRIBUTION: Final = record_type(
         Field("rol", "role", NAME, ""),
         rule=_check_attribution,
     )
-)._replace(description="map")
+)._replace(words="map")
 
 
 # --- The reason of a RES: English text, with an optional code (`motivo`) and values (`valores`)

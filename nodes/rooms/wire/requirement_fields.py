@@ -135,7 +135,7 @@ def _read_date(value: Any) -> Any:
     return value
 
 
-DATE: Final = FieldType(_read_date, description="date")
+DATE: Final = FieldType(_read_date, words="date")
 DATED_SPANS: Final = _list_type(
     _text_reader(parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
     dated_span_text,
@@ -154,8 +154,7 @@ CHANGED_DETAILS: Final = _named_texts_type(2 * DETAILS_MAX, 2 * DETAILS_BYTES_MA
 ORIGIN: Final = _named_texts_type(ORIGIN_VALUES_MAX, ORIGIN_BYTES_MAX)
 SERIES: Final = _named_texts_type(SERIES_PARTS_MAX, SERIES_BYTES_MAX)
 FURTHER_NAMES: Final = FieldType(
-    list_reader(_read_additional_name, "name", 0, FURTHER_NAMES_MAX),
-    description=f"up to {FURTHER_NAMES_MAX} [names](#names)",
+    list_reader(_read_additional_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
 )
 
 # --- Requirements: several wire fields that decode to one `Requirements` value, or to None if none is set
