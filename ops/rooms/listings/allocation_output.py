@@ -23,7 +23,6 @@ from ops.terminal.time_zone import local_datetime
 from ops.terminal.wrapping import terminal_width
 from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
 from ops.text.room_ranges import abbreviate_room_ids
-from ops.text.timeline import step_in_words
 from ops.text.translations import get_translations
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
@@ -292,6 +291,8 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
 
 
 def _change_row(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
+    from ops.text.timeline import step_in_words  # slow to import, and needed only for changes
+
     return _owner_cells(change.allocation) | {
         "change": change.change,
         "what": "; ".join(step_in_words(step, get_translations("en"))),

@@ -24,7 +24,7 @@ LISTING = {*LOG_READER, "ops.text.effects", "projections.rooms.commands", "proje
 OPERATOR_PATH = {"nodes.rooms.clients.operator_client", "nodes.rooms.direct_client", "projections.rooms.events"}
 SERVER_SIDE = {"es.replication.messages", "lmdb", "nodes.transport.zap_handler", "projections.rooms.state"}
 NOT_NEEDED = {
-    "allocations": {*LOG_READER, "projections.rooms.commands"},
+    "allocations": LISTING,
     "request": {*NO_THREAD_POOL, *OPERATOR_PATH, *SERVER_SIDE},
     "room list": LOG_READER,
     "status": {*SHORT_COMMAND, "zmq"},
