@@ -285,3 +285,16 @@ def test_unread_bytes_limit_is_derived_from_the_socket_options(make_harness: Har
     harness = make_harness()
     minimum_bytes = sockets.UNREAD_MAX * MESSAGE_BYTES_MAX
     assert minimum_bytes < unread_bytes_max(harness.listener.socket) < 4 * minimum_bytes
+
+
+def test_publisher_reports_a_new_subscriber(make_harness: HarnessFactory) -> None:
+    harness = make_harness(security=False)
+    pub = sockets.bind_heartbeat_publisher(harness.context, "tcp://127.0.0.1:*", OPEN)
+    reports = []
+    arguments = authorization.HEARTBEATS, pub, harness.authenticator, harness.loop, harness.context
+    with closing(Listener(*arguments, on_subscribed=reports.append)):
+        sub = harness.raw_peer(zmq.SUB)
+        sub.set(zmq.SUBSCRIBE, b"")
+        sub.connect(sockets.bound_endpoint(pub))
+        harness.turn_until(lambda: reports)
+    assert len(reports) == 1
