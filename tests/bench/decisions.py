@@ -56,7 +56,7 @@ BUILDINGS: Final = 20
 @click.command(epilog="\b\n" + "\n".join(f"{name}: {text}" for name, text in VARIANTS.items()))
 @against_option
 @click.option("--variant", "variants", type=click.Choice(list(VARIANTS)), multiple=True, default=list(VARIANTS))
-@click.option("--scale", default=1, type=click.IntRange(1, 10), help="Multiply the 400 rooms and 5,000 sections.")
+@click.option("--scale", default=1, type=click.IntRange(1, 10), help="Multiply the sections and rooms.")
 @click.option("--rounds", default=3, show_default=True)
 @click.option("--child", is_flag=True, hidden=True)
 def bench(against: Path | None, variants: Sequence[str], scale: int, rounds: int, child: bool) -> None:
@@ -76,7 +76,7 @@ def bench(against: Path | None, variants: Sequence[str], scale: int, rounds: int
 
 
 def _measure(variant: str, scale: int) -> dict[str, Any]:
-    capacities = workloads.CAPACITIES * scale
+    capacities = workloads.CAPACITIES * min(scale, 5)  # a catalog has at most 2,048 rooms
     rooms = [Room(f"R{room}", CLASSROOM, f"B{room % BUILDINGS}", seats) for room, seats in enumerate(capacities)]
     machine = RoomsMachine(
         Catalog.in_given_order(rooms),
