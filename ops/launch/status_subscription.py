@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from socket import create_connection, socket
 from typing import Final
 
@@ -20,15 +21,15 @@ class StatusSubscription:
         self._url = url
         self._connection: socket | None = None
         self._response_buffer = b""
-        self._next_request_s = 0.0
+        self._last_request_s = -math.inf
 
-    def poll(self, now_s: float) -> Plain | None:
+    def poll(self, now_s: float, interval_s: float = POLL_INTERVAL_S) -> Plain | None:
         """Return the server's status if a response has arrived since the last call."""
         try:
             if self._connection is not None:
                 return self._receive_status(self._connection)
-            if now_s >= self._next_request_s:
-                self._next_request_s = now_s + POLL_INTERVAL_S
+            if now_s >= self._last_request_s + interval_s:
+                self._last_request_s = now_s
                 self._connection = create_connection(http_address(self._url), CONNECT_TIMEOUT_S)
                 self._connection.sendall(build_status_request(self._url))
                 self._connection.setblocking(False)
