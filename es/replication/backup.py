@@ -80,9 +80,7 @@ class BackupRole:
             node.count_ignored("frame diverges")
             self._record_gap(now_us)
         self._primary_commit_seq = max(self._primary_commit_seq, frame.commit_seq)
-        # Applying earlier batches now would delay the write, which the primary's clients are waiting for.
-        if not node.is_writing:
-            self._advance_commit_point(now_us)
+        self._advance_commit_point(now_us)
 
     def _decode(self, data: bytes) -> Batch:
         """Decode a batch from the primary, rejecting one with a future epoch or an out-of-range timestamp.
@@ -190,12 +188,7 @@ class BackupRole:
 
     def on_persisted(self, now_us: int) -> None:
         """Acknowledge a completed write, and resume fetching if it was postponed."""
-        node = self.node
         self._acknowledge()
-        self._commit_matched_batches()
-        is_streaming = node.promised == node.epoch and not self._awaits_buffer_space
-        if is_streaming and node.has_unapplied_commits:
-            return  # the acknowledgement is sent first; `tick` is due at once, and applies the batches
         self._advance_commit_point(now_us)
         if self._awaits_buffer_space and self._has_buffer_space:
             self._awaits_buffer_space = False
@@ -209,18 +202,16 @@ class BackupRole:
                 self.primary, Ack(node.cluster_id, node.epoch, node.me, *self._acknowledgeable_position())
             )
 
-    def _commit_matched_batches(self) -> None:
-        """Advance to the primary's commit point, but not past `matched`, the last event known to equal its own."""
+    def _advance_commit_point(self, now_us: int) -> None:
+        """Advance to the primary's commit point and apply the committed batches.
+
+        The commit point never passes `matched`, the last event known to equal the primary's.
+        """
         node = self.node
         if self.matched is not None:
             commit_seq = min(self._primary_commit_seq, self.matched.seq)
             if commit_seq > node.commit_seq:
                 node.commit_to(commit_seq)
-
-    def _advance_commit_point(self, now_us: int) -> None:
-        """Advance the commit point and apply the committed batches."""
-        node = self.node
-        self._commit_matched_batches()
         node.apply_up_to(node.commit_seq)
         node.feed_read_models()
         node.chain.evict_committed(node.commit_seq)

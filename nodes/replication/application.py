@@ -84,11 +84,7 @@ class ApplicationFrontend:
         """
 
     def on_turn(self, now: ClockReading) -> None:
-        """Send buffered replies.
-
-        Called at the end of each loop iteration, after its batch of events is sent out. If the iteration began with
-        new answers, it is also called before `admit`.
-        """
+        """Send buffered replies. Called at the end of each loop iteration, after its batch of events is sent out."""
 
     def documents(self) -> Mapping[str, Callable[[], bytes]]:
         """Return additional JSON documents for the server's HTTP port, as functions keyed by path.

@@ -139,7 +139,6 @@ class Server:
         self._progress_logger = ProgressLogger(self.replica, now)
         self._replication_logger = ReplicationLogger(self.replica)
         self._is_shutting_down = False
-        self._has_unsent_answers = False
         self.status = ServerStatus(
             config,
             server_config,
@@ -178,8 +177,6 @@ class Server:
 
     def on_turn(self, now: ClockReading) -> None:
         """Submit queued requests, write their events as one batch, run timers and send replies."""
-        if self._has_unsent_answers:  # clients can prepare their next requests while the queued ones are decided
-            self._frontend_guard.on_turn(now)
         self._frontend_guard.admit(now)
         if effects := self.replica.flush(now):
             self._execute_effects(effects, now)
@@ -188,7 +185,6 @@ class Server:
             self._execute_effects(self.replica.tick(now), now)
             self._replica_due_us = self.replica.deadline(now)
         self._frontend_guard.on_turn(now)
-        self._has_unsent_answers = False
         self._replication_logger.on_turn(now)
         if now.boot_us >= self._heartbeat_schedule.next_us:
             self._on_heartbeat(now)
@@ -244,7 +240,6 @@ class Server:
                 case SendAnswers():
                     self.metrics.on_answers(effect, now)
                     self._frontend_guard.on_answers(effect, now)
-                    self._has_unsent_answers = True
                 case Committed(batches):
                     self._frontend_guard.on_committed(batches, now)
                     self.metrics.recent_failovers.on_committed(batches, now)

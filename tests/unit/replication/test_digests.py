@@ -15,7 +15,7 @@ from es.replication.digests import (
     SNAPSHOT_EVENTS,
     DigestComparer,
 )
-from es.replication.messages import Ack, Beacon, Frame, StateDigest
+from es.replication.messages import Beacon, Frame, StateDigest
 from es.testing.example_ledger import Credit, Ledger
 from tests.unit.replication.driver import CLUSTER, WALL_US, A, B, Driver, register
 
@@ -55,7 +55,6 @@ def replicate(driver: Driver, batches: list[Batch]) -> None:
     for batch in batches:
         driver.deliver(Frame(CLUSTER, 3, batch.last_seq, batch.data))
         driver.fsync()
-        driver.tick()
 
 
 def beacon(driver: Driver, head: Batch, second: int) -> None:
@@ -91,19 +90,6 @@ def test_backup_derives_digest_points_from_batches_and_beacons() -> None:
     assert len(points) == 2
     beacon(driver, batches[-1], 40)
     assert points[2:] == [(5, 5)]
-
-
-def test_backup_acknowledges_a_batch_before_it_applies_earlier_ones() -> None:
-    driver, (first, second) = backup(), credit_batches(1, 2)
-    driver.deliver(Frame(CLUSTER, 3, 0, first.data))
-    driver.fsync()
-    driver.deliver(Frame(CLUSTER, 3, first.last_seq, second.data))
-    driver.fsync()
-    assert driver.sent(Ack)[-1].durable_seq == second.last_seq
-    assert driver.replica.node.fold.seq == 0
-    assert driver.replica.deadline(driver.now) == driver.now_us
-    driver.tick()
-    assert driver.replica.node.fold.seq == first.last_seq
 
 
 def test_backup_that_is_catching_up_skips_old_digest_points() -> None:
