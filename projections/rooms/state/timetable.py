@@ -161,7 +161,7 @@ class Timetable:
         if self.calendar is None:
             return not has_weeks_per_meeting(hours)
         days = self.calendar.class_days
-        return not weeks_in(hours) and (all(days) or all(days[start // SLOTS_A_DAY] for start in hours[::2]))
+        return not weeks_in(hours) and (all(days) or all(days[start // SLOTS_A_DAY] for start, _ in meetings(hours)))
 
     def take(self, rooms: int, hours: Hours) -> None:
         """Add an allocation, asserting that none of its rooms is already occupied at these times (requirement A14)."""
