@@ -132,8 +132,7 @@ class SnapshotManager:
         `unreleased` are the latest batches, some of which `on_committed` may not have received. Raises OSError.
         """
         is_idle = self._writer_process is None and self._forked_writer is None
-        is_due_early = self._early_schedule.is_due(state.seq, self._snapshot_seq, time.monotonic())
-        is_due = is_due_early or is_snapshot_due(state.seq, self._snapshot_seq)
+        is_due = is_snapshot_due(state.seq, self._snapshot_seq) or self._is_due_early(state.seq)
         if not (is_idle and is_due and self._can_write_from_memory()):
             return DigestProcess(state)
         self._forked_writer = DigestProcess(
@@ -181,14 +180,18 @@ class SnapshotManager:
         )
 
     def _is_due_from_log(self, commit_seq: int) -> bool:
-        if is_snapshot_due(commit_seq, self._snapshot_seq):
+        # A fork that has failed sets the fallback time, also if its snapshots were early ones.
+        if is_snapshot_due(commit_seq, self._snapshot_seq) or self._log_fallback_at_s is not None:
             return not self._awaits_digest()
-        if self._has_write_failed:
-            return False  # a lasting failure, such as a full disk, would log a warning after every pause
         # Early snapshots wait for the regular digest point, whose fork writes them at a fraction of the cost. There is
         # no such fork if the state was hashed just before the log became quiet.
         digest_within_s = digest_interval_us(commit_seq) / 1e6 if self._can_write_from_memory() else 0.0
-        return self._early_schedule.is_due(commit_seq, self._snapshot_seq, time.monotonic(), digest_within_s)
+        return self._is_due_early(commit_seq, digest_within_s)
+
+    def _is_due_early(self, seq: int, delay_s: float = 0.0) -> bool:
+        if self._has_write_failed:
+            return False  # a lasting failure, such as a full disk, would be repeated and logged after every pause
+        return self._early_schedule.is_due(seq, self._snapshot_seq, time.monotonic(), delay_s)
 
     def _awaits_digest(self) -> bool:
         if self._log_fallback_at_s is None:

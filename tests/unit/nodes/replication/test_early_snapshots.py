@@ -110,3 +110,26 @@ def test_a_failed_write_is_not_repeated_after_every_pause(server, clock):
     assert server.snapshots._writer_process.wait() == 1
     commit_and_pause(server, clock, 10 * COMMITTED, 3_600)
     assert server.snapshots._writer_process is None
+
+
+@pytest.mark.slow
+def test_digests_write_no_early_snapshots_after_a_failed_write(server, clock):
+    obstacle = server.files.path(Fold([Ledger()]))
+    obstacle.mkdir(parents=True)
+    commit_and_pause(server, clock, 10, QUIET_S)
+    assert server.snapshots._writer_process.wait() == 1
+    obstacle.rmdir()
+    server.snapshots.on_committed(server.batches[10:COMMITTED])
+    commit_and_pause(server, clock, COMMITTED, QUIET_S)
+    hash_and_confirm(server, COMMITTED)
+    assert server.files.total_bytes() == 0
+
+
+@pytest.mark.slow
+def test_snapshots_come_from_the_log_at_once_if_the_fork_fails(server, clock):
+    server.snapshots.on_committed(server.batches[:COMMITTED])
+    commit_and_pause(server, clock, 12, QUIET_S)
+    fork = server.fork_at(12)
+    fork.kill()
+    server.finish(fork, COMMITTED)  # the log is no longer quiet
+    server.assert_written_from_the_log()
