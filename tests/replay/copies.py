@@ -140,10 +140,8 @@ def _term_attributes(state, term):
 
     # A timetable that has been in use keeps the boundaries of vacated meetings, so compare its slots.
     timetable = term.timetable
-    by_week = {
-        week: dict(timetable._occupied_slots(rooms)) for week, rooms in timetable._rooms_by_week_and_slot.items()
-    }
-    attributes["timetable._rooms_by_week_and_slot"] = _without_empty(by_week)
+    by_week = {week: dict(timetable._occupied_slots(rooms)) for week, rooms in timetable._rooms_by_week.items()}
+    attributes["timetable._rooms_by_week"] = _without_empty(by_week)
     attributes["timetable._rooms_in_any_week"] = dict(timetable._occupied_slots(timetable._rooms_in_any_week))
     del attributes["timetable._boundaries"]
     return attributes

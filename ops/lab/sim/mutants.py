@@ -78,8 +78,8 @@ def _ignore_hours_of_shared_rooms(self: Timetable, hours: Hours) -> int:  # noqa
 
 
 def _release_room_at_all_hours(self: Timetable, room_mask: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
-    for by_slot in self._rooms_by_week_and_slot.values():
-        by_slot.update({slot: occupied_rooms & ~room_mask for slot, occupied_rooms in by_slot.items()})
+    for by_interval in self._rooms_by_week.values():
+        by_interval.update({interval: rooms & ~room_mask for interval, rooms in by_interval.items()})
     self.rooms &= ~room_mask
     return room_mask
 

@@ -69,7 +69,7 @@ class Timetable:
         "_allocation_counts",
         "_boundaries",
         "_rooms_by_span",
-        "_rooms_by_week_and_slot",
+        "_rooms_by_week",
         "_rooms_in_any_week",
         "calendar",
         "rooms",
@@ -80,7 +80,7 @@ class Timetable:
         self.calendar = calendar
         self._rooms_by_span: dict[int, dict[Span, int]] = {}
         """The occupied rooms by weekday and span."""
-        self._rooms_by_week_and_slot: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
+        self._rooms_by_week: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
         """The occupied rooms by week and interval. Week 0 holds the allocations that apply every week."""
         self._rooms_in_any_week: dict[int, int] = {}
         """The union of all individual weeks by interval, which speeds up requests that need every week."""
@@ -95,8 +95,8 @@ class Timetable:
             return self.free_during(requested_times(self.calendar, hours))
         occupied_rooms = self._rooms_in_spans(requested_times(self.calendar, hours)) if self._rooms_by_span else 0
         weeks = weeks_in(hours)
-        by_week = map(self._rooms_by_week_and_slot.get, each_week(weeks)) if weeks else (self._rooms_in_any_week,)
-        for by_interval in (self._rooms_by_week_and_slot.get(0), *by_week):
+        by_week = map(self._rooms_by_week.get, each_week(weeks)) if weeks else (self._rooms_in_any_week,)
+        for by_interval in (self._rooms_by_week.get(0), *by_week):
             if by_interval:
                 for interval in _intervals_during(hours, self._boundaries):
                     occupied_rooms |= by_interval.get(interval, 0)
@@ -109,7 +109,7 @@ class Timetable:
         occupied_rooms = self._rooms_in_spans(times)
         for start, end, weeks in times.spans:
             class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[start // SLOTS_A_DAY]
-            for week, by_interval in self._rooms_by_week_and_slot.items():
+            for week, by_interval in self._rooms_by_week.items():
                 if (week or class_weeks) & weeks:
                     for interval in _intervals_during((start, end), self._boundaries):
                         occupied_rooms |= by_interval.get(interval, 0)
@@ -132,7 +132,7 @@ class Timetable:
             if not weeks & ~span_weeks and first < end and start < last:
                 occupied_rooms |= rooms
         if self.calendar is None or not weeks & ~self.calendar.class_days[day]:
-            weekly = self._rooms_by_week_and_slot.get(0, {})
+            weekly = self._rooms_by_week.get(0, {})
             for interval in _intervals_during((start, end), self._boundaries):
                 occupied_rooms |= weekly.get(interval, 0)
         return occupied_rooms
@@ -174,7 +174,7 @@ class Timetable:
         week_entries = (
             (*self._occupancy_maps_for_weeks(hours), self._rooms_in_any_week)
             if weeks_in(hours)
-            else (self._rooms_by_week_and_slot[0],)
+            else (self._rooms_by_week[0],)
         )
         for by_interval in week_entries:
             for interval in _intervals_during(hours, self._boundaries):
@@ -185,7 +185,7 @@ class Timetable:
         """Begin an interval at each of these slots, with the rooms that are occupied in that slot."""
         for slot in positions_in(new_boundaries):
             old_interval = _interval_at(slot, self._boundaries)
-            for by_interval in (*self._rooms_by_week_and_slot.values(), self._rooms_in_any_week):
+            for by_interval in (*self._rooms_by_week.values(), self._rooms_in_any_week):
                 if old_interval in by_interval:
                     by_interval[slot] = by_interval[old_interval]
         self._boundaries |= new_boundaries
@@ -202,7 +202,7 @@ class Timetable:
                 assert by_interval[interval] & rooms == rooms, "an allocation released a room that it does not have"
                 by_interval[interval] ^= rooms
         if weeks_in(hours):
-            weekly = [by_interval for week, by_interval in self._rooms_by_week_and_slot.items() if week]
+            weekly = [by_interval for week, by_interval in self._rooms_by_week.items() if week]
             for interval in intervals:
                 self._rooms_in_any_week[interval] = reduce(or_, (each.get(interval, 0) for each in weekly))
         return self._decrement_allocations(rooms)
@@ -220,7 +220,7 @@ class Timetable:
 
     def _occupancy_maps_for_weeks(self, hours: Hours) -> Sequence[dict[int, int]]:
         """Return the occupancy map (interval to rooms) of each term week in which the meetings take place."""
-        return [self._rooms_by_week_and_slot[week] for week in each_week(weeks_in(hours)) or (0,)]
+        return [self._rooms_by_week[week] for week in each_week(weeks_in(hours)) or (0,)]
 
     def copy(self) -> Timetable:
         """Return an independent copy for trying out changes."""
@@ -232,9 +232,7 @@ class Timetable:
             self._allocation_counts.copy(),
         )
         duplicate._boundaries = self._boundaries
-        duplicate._rooms_by_week_and_slot.update(
-            (week, by_interval.copy()) for week, by_interval in self._rooms_by_week_and_slot.items()
-        )
+        duplicate._rooms_by_week.update((week, by_interval.copy()) for week, by_interval in self._rooms_by_week.items())
         return duplicate
 
     def to_plain(self, size: int) -> Plain:
@@ -244,7 +242,7 @@ class Timetable:
         """
         return tuple(
             (week.bit_length() * SLOTS_A_WEEK + slot, rooms.to_bytes(size, "big"))
-            for week, by_interval in sorted(self._rooms_by_week_and_slot.items())
+            for week, by_interval in sorted(self._rooms_by_week.items())
             for slot, rooms in self._occupied_slots(by_interval)
         )
 
