@@ -264,6 +264,7 @@ class _Channel(PersistentConnections):
         self.core = _DirectCore(client.config, settings)
         for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
             self.core.on_heartbeat(heartbeat, arrival)
+        self._active_server = self.core.active_server
         self._dealers: dict[str, Socket] = {}
         for server, endpoint in settings.servers.items():
             dealer = sockets.connect_request_dealer(
@@ -283,6 +284,10 @@ class _Channel(PersistentConnections):
 
     def execute(self, effects: list[Effect]) -> None:
         client = self._client
+        # The core submits all requests to the next primary again, oldest first. Unsent ones must not overtake them.
+        if self._active_server != self.core.active_server:
+            self._active_server = self.core.active_server
+            self._unsent_messages.clear()
         for effect in effects:
             match effect:
                 # The frequent effects come first, and are not destructured by the pattern, which is slow.

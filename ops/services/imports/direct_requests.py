@@ -24,7 +24,7 @@ def send_in_order(
     """Send (faculty id, request) pairs, as `ask_in_order` does through faculty processes.
 
     `on_result` gets each faculty id and result, and returns whether to continue. Requests in flight are awaited,
-    unless a signal raises KeyboardInterrupt.
+    unless a signal raises KeyboardInterrupt. The order is kept only if no two faculties use the same transaction id.
     """
     # All faculties share one connection, so the queue may treat them as one. Only a worker pool reorders its requests.
     any_faculty = FacultyConfig(0, "", ASYNC, "", "", Path())
