@@ -642,14 +642,14 @@ class PrimaryRole:
         return beacon is not None and self._is_drained and not self.leaves and self.node.is_idle_at(beacon)
 
     def skip_beacon_if_idle(self, now: ClockReading) -> None:
-        """Omit the beacon that is due, if the cluster is idle. Call this after sending the witness a heartbeat.
+        """Omit the beacon that is due, if the cluster is idle. Call this only when sending the witness a heartbeat.
 
         A takeover needs silence at both the backup and the witness, so either message postpones it equally (R9).
         """
         node, beacon = self.node, self._last_beacon
         if beacon is None or now.boot_us < self._next_beacon_us or not self.is_idle:
             return
-        # After a skipped beacon or a pause, the read lease needs this beacon (R7).
+        # Never skip two beacons in a row, or one after a pause: the read lease could expire (R7).
         if now.boot_us - beacon.sent_us > node.timing.beacon_us * 3 // 2:
             return
         for member in (self.required_members | self.peers.keys()) - {node.me}:

@@ -587,7 +587,10 @@ class Replica:
         self._send_heartbeat(now)
 
     def _may_skip_heartbeat(self, now_us: int) -> bool:
-        """Return whether this is a backup in an idle cluster, and has just heard from the primary and the witness."""
+        """Return whether this is a backup in an idle cluster that has just heard from the primary and the witness.
+
+        It still sends a heartbeat within every `grace`, because a claim must quote a recent reply of the witness (R16).
+        """
         backup_role = self.following
         if backup_role is None or not backup_role.is_idle or self._unanswered_heartbeats:
             return False

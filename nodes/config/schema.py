@@ -377,7 +377,7 @@ TIMING: Mapping[str, ConfigKey] = {
         "interval between the primary's heartbeats to the faculties; backups and an idle primary send fewer"
     ),
     "hb_liveness": ConfigKey(
-        _check_integer, f"1 to {MILLISECONDS_MAX}", "number of missed heartbeats before a faculty tries another server"
+        _check_integer, f"1 to {MILLISECONDS_MAX}", "silent heartbeat intervals before a faculty tries another server"
     ),
     "ack_timeout_ms": _duration_key("how long a proposal holds its rooms; the faculty must answer within this time"),
     "retry_ms": _duration_key(

@@ -224,7 +224,7 @@ class FacultyShell:
         is_early = now.boot_us < self._next_maintenance_us
         self._next_maintenance_us = now.boot_us + LOOK_US if is_early else now.next_multiple_us(LOOK_US)
         self._listener.tick(now)
-        # The backups' heartbeats are rare and announce a new primary, so even an idle faculty wakes up for them.
+        # An idle faculty stops waking up for the primary's heartbeats. A backup's may announce a new primary.
         primary = self.core.active_server
         if self.is_idle and not self._received_request and self._unwatched_server is None and primary is not None:
             self._unwatched_server = primary
