@@ -155,5 +155,5 @@ REGRESSIONS: tuple[Regression, ...] = (
     ),
 )
 
-COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (8, 429, 966, 1211))
+COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (8, 11, 429, 966, 1211))
 """Together these schedules cover every role transition and every kind of fault."""
