@@ -1,7 +1,4 @@
-"""`python -m tests.bench.growth`: how time and memory grow with the number of transactions in the log.
-
-It prints one line for each size. With `--picture FILE.svg` gnuplot also draws them.
-"""
+"""`python -m tests.bench.growth`: how time and memory grow with the number of transactions in the log."""
 
 from __future__ import annotations
 
@@ -28,39 +25,17 @@ FIGURES: Final = {
     "pages": "the pages, MB",
 }
 
-PLOT: Final = """\
-set datafile separator tab
-set terminal svg size 860,380 font "sans-serif,13" background "white"
-set output "{picture}"
-set multiplot layout 1,2
-set logscale xy
-set grid
-set key left top
-set format x "10^%T"
-set xlabel "transactions in the log"
-set ylabel "seconds"
-plot for [i=2:5] "{data}" using 1:i with linespoints pointtype 7 title columnheader(i)
-set ylabel "MB"
-plot for [i=6:7] "{data}" using 1:i with linespoints pointtype 7 title columnheader(i)
-"""
-
 
 @click.command()
 @click.option("--transactions", default="10000,100000,1000000", show_default=True, help="Sizes, separated by commas.")
-@click.option("--picture", type=click.Path(dir_okay=False, path_type=Path), help="An SVG file to write.")
-def bench(transactions: str, picture: Path | None) -> None:
-    """Measure clusters whose logs have so many transactions."""
-    lines = [["transactions", *FIGURES.values()]]
-    click.echo("  ".join(lines[0]))
+def bench(transactions: str) -> None:
+    """Print one line for each size of the log."""
+    titles = ["transactions", *FIGURES.values()]
+    click.echo("  ".join(titles))
     for size in transactions.split(","):
         figures = _figures(size)
-        lines.append([size, *(f"{figures[name]:.2f}" for name in FIGURES)])
-        click.echo("  ".join(f"{value:>{len(head)}}" for head, value in zip(lines[0], lines[-1], strict=True)))
-    if picture is not None:
-        with TemporaryDirectory(prefix="aulario-bench-") as scratch:
-            data = Path(scratch, "figures")
-            data.write_text("\n".join("\t".join(line) for line in lines).replace("`", ""))
-            subprocess.run(["gnuplot"], input=PLOT.format(picture=picture, data=data), text=True, check=True)
+        values = [size, *(f"{figures[name]:.2f}" for name in FIGURES)]
+        click.echo("  ".join(f"{value:>{len(title)}}" for title, value in zip(titles, values, strict=True)))
 
 
 def _figures(transactions: str) -> dict[str, float]:

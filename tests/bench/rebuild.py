@@ -73,7 +73,7 @@ def measure(transactions: int) -> tuple[int, float]:
     before, began_s = node.fold, time.process_time()
     runner.decide(batch, None, NAME, None, 0)
     seconds = time.process_time() - began_s
-    assert node.fold is not before and node.fold.seq == before.seq - 1, "the state was not rebuilt"
+    assert node.fold is not before and node.fold.seq == before.seq, "the state was not rebuilt"
     return node.fold.seq, seconds
 
 
