@@ -82,8 +82,11 @@ class ClientJournal:
 
     # -- replies
 
-    def check(self, command: commands.Command, answer: Any, seq: int | None) -> None:
-        """Check a reply against all earlier replies."""
+    def check(self, command: commands.Command, answer: Any, seq: int | None, sent_at_seq: int | None = None) -> None:
+        """Check a reply against all earlier replies.
+
+        `sent_at_seq` is the last event that had been acknowledged when this attempt was sent, if that is known.
+        """
         if isinstance(command, CloseTerm):
             self._check_term_close_reply(command, answer, seq)
             return
@@ -94,9 +97,7 @@ class ClientJournal:
         transaction = _transaction_key(command)
         if isinstance(answer, Result) and answer.code == commands.NO_SUCH_ROOM:
             _assert_expected_reply(isinstance(command, Reserve) and command.fit is not None, command, answer)
-            _assert_expected_reply(
-                transaction not in self.proposals and transaction not in self.results, command, answer
-            )
+            self._check_refusal_precedes_decision(command, transaction, answer, sent_at_seq)
         elif isinstance(answer, Result) and answer.code in FORGOTTEN:
             _assert_expected_reply(self.reserves[transaction].term in self.closing_terms, command, answer)
         elif isinstance(answer, Result) and answer.code in (commands.BUSY, commands.LIMIT_REACHED):
@@ -112,6 +113,19 @@ class ClientJournal:
             self._check_proposal(command, transaction, answer, seq)
         else:
             self._check_result(command, transaction, answer, seq)
+
+    def _check_refusal_precedes_decision(
+        self, command: Any, transaction: Transaction, refusal: Result, sent_at_seq: int | None
+    ) -> None:
+        """Check that a refused attempt was sent before the request was decided.
+
+        A refusal is not logged, so a retry is decided if the term's rooms have changed. Its reply may arrive first.
+        """
+        first_reply = self.proposals.get(transaction) or self.results.get(transaction)
+        if first_reply is not None:
+            _, decided_seq = first_reply
+            is_earlier = sent_at_seq is not None and decided_seq is not None and sent_at_seq < decided_seq
+            _assert_expected_reply(is_earlier, command, refusal, first_reply)
 
     def _check_operator_command(self, command: OperatorCommand, answer: Any, seq: int | None) -> None:
         """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""

@@ -84,7 +84,7 @@ class DirectoryLoad(RoomsLoad):
         return super().idle() and all(client.command is None for client in self.interfaces.values())
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
-        name, number, command = waiter
+        name, number, command, _ = waiter
         client = self.interfaces.get(name)
         if client is None:
             super().receive(waiter, answer, node, seq)

@@ -84,8 +84,8 @@ class RoomsLoad:
         """Check a reply to any attempt, and advance the client if it answers the outstanding command."""
         if isinstance(answer, Refusal):
             return
-        name, number, command = waiter
-        self.journal.check(command, answer, seq)
+        name, number, command, sent_at_seq = waiter
+        self.journal.check(command, answer, seq, sent_at_seq)
         client = self.registrar if name == CLIENTS else self.clients[name]
         if client.number == number and client.command is not None and getattr(answer, "code", "") != commands.BUSY:
             client.target = node
@@ -126,7 +126,8 @@ class RoomsLoad:
 
     def _send_attempt(self, client: SimulatedClient) -> None:
         client.attempt += 1
-        self.cluster.request(client.target, (client.name, client.number, client.command), NAME, client.command)
+        waiter = client.name, client.number, client.command, self.cluster.checker.acknowledged_seq
+        self.cluster.request(client.target, waiter, NAME, client.command)
         self.cluster.call_later(
             self.random.randint(*RETRY_US), self._retry_if_unanswered, client, client.number, client.attempt
         )
