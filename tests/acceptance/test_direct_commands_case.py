@@ -3,6 +3,7 @@
 import json
 import shutil
 import socket
+from contextlib import ExitStack
 from dataclasses import replace
 
 import pytest
@@ -132,11 +133,12 @@ def test_revoked_operators_key_is_not_used(run, cut_off):
 
 
 def test_import_uses_the_faculty_if_no_heartbeat_arrives(running, term, run, machine, courses):
-    servers = list(machine.servers)
-    with socket.socket() as first, socket.socket() as second:
-        for index, unused_socket in enumerate((first, second)):
+    servers = []
+    with ExitStack() as stack:
+        for server in machine.servers:
+            unused_socket = stack.enter_context(socket.socket())
             unused_socket.bind(("127.0.0.1", 0))
-            servers[index] = replace(servers[index], heartbeats=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}")
+            servers.append(replace(server, heartbeats=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}"))
         result = run(replace(machine, servers=tuple(servers)), "import", courses, "--yes")
     assert (result.returncode, "trying the faculties" in result.stderr) == (0, True), result.stderr
     assert booked_by(running, term) == [None, None]
