@@ -29,7 +29,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def first_history(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Create the template for `history`, because copying is much faster than creating."""
     directory = tmp_path_factory.mktemp("history")
-    assert aulario("init", "--dir", directory).returncode == 0
+    assert aulario("init", "--dir", directory, "--base-port", find_free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.reserve("t1", 7, 2)
