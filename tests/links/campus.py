@@ -212,6 +212,8 @@ class Campus:
         coordinator.sign_in(f"{SITE}/entrar#{console.text('.new-link .code')}")
         self._cookies = coordinator.cookies
         self.book_with_form()
+        # Commands read up to the stored commit point, which follows the reply by up to a heartbeat.
+        wait_for(lambda: "Seminar 0" in run("a", "aulario log tail"), "the booking in the log")
         self._feed = re.search(r"/calendario/\S+", run("a", "aulario web calendar new --program 'Seminar 0'"))[0]
 
     def _has_requests(self, faculty_id: int) -> bool:
