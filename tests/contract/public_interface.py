@@ -17,7 +17,7 @@ from types import FunctionType, MethodType
 from unittest.mock import patch
 
 import click
-from starlette.routing import Route, WebSocketRoute
+from starlette.routing import BaseRoute, Route, WebSocketRoute
 
 from nodes.config.web_proxy import WebConfig
 from ops.chat.bootstrap import ensure_chat_directory
@@ -25,10 +25,12 @@ from ops.cli import cli
 from ops.config.directory import prepare_cluster
 from ops.web import process, server
 from ops.web.api.app import ENDPOINTS
+from ops.web.requester_routes import RequesterRoutes
 from ops.web.security_middleware import API_PATH
 
 RELEASED = Path(__file__).with_name("released")
 PUBLIC_PACKAGES = ("es", "projections", "nodes.chat", "nodes.rooms.clients")
+INTERNAL_MARK = re.compile(r"\bInternal[.:]|\bThis module is internal\b")
 
 
 def read_released(name: str) -> list[str]:
@@ -39,7 +41,7 @@ def public_modules() -> Iterator[str]:
     for package in PUBLIC_PACKAGES:
         for module in walk_packages(import_module(package).__path__, f"{package}."):
             is_hidden = re.search(r"\.(_|compat\b)", module.name)
-            if not is_hidden and not re.search(r"\bInternal[.:]", import_module(module.name).__doc__ or ""):
+            if not is_hidden and not INTERNAL_MARK.search(import_module(module.name).__doc__ or ""):
                 yield module.name
 
 
@@ -124,12 +126,18 @@ def routes(directory: Path) -> Iterator[str]:
     parts = process._build_apps(directory, config, process.LogFollower(config))
     with patch.object(server, "Starlette", wraps=server.Starlette) as application:
         server.build_asgi_app(parts, process.UserSessions(config, directory))
-    for route in application.call_args.kwargs["routes"]:
+    yield from _describe_routes(application.call_args.kwargs["routes"])
+    yield from (f"{endpoint.method} {API_PATH}{endpoint.path}" for endpoint in ENDPOINTS)
+
+
+def _describe_routes(table: list[BaseRoute]) -> Iterator[str]:
+    for route in table:
         if isinstance(route, Route):
             yield from (f"{method} {route.path}" for method in sorted(route.methods - {"HEAD"}))
         elif isinstance(route, WebSocketRoute):
             yield f"WEBSOCKET {route.path}"
-    yield from (f"{endpoint.method} {API_PATH}{endpoint.path}" for endpoint in ENDPOINTS)
+        elif isinstance(route, RequesterRoutes):
+            yield from (f"{line} for requesters" for line in _describe_routes(route._router.routes))
 
 
 def record_release(commit: str) -> None:
