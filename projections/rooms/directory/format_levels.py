@@ -18,7 +18,10 @@ MOMENTS_LEVEL: Final = 2
 over capacity.
 """
 
-NEWEST_LEVEL: Final = MOMENTS_LEVEL
+POSITIONS_LEVEL: Final = 3
+"""Allows readers to ask for the primary's position, and changes to name the position at which they were planned."""
+
+NEWEST_LEVEL: Final = POSITIONS_LEVEL
 
 
 def require_known_level(level: int) -> None:
