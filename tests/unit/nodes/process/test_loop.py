@@ -61,13 +61,19 @@ def test_ready_source_is_handled_in_the_same_loop_iteration() -> None:
     loop.close()
 
 
-def test_loop_wakes_up_at_the_deadline() -> None:
+def test_loop_wakes_up_at_the_deadline(monkeypatch) -> None:
+    monkeypatch.setattr("nodes.process.loop.POLL_MS_MAX", 3_600_000)
     loop = Loop()
+    watchdog = threading.Timer(WITHIN_S, loop.stop)
+    watchdog.start()
     turns: list[ClockReading] = []
-    due_us = read_clock().boot_us + 3_000
-    while not turns or turns[-1].boot_us < due_us:
-        loop.turn(CallbackParticipant(turns.append, due_us))
+    due_us = read_clock().boot_us + 30_000
+    loop.turn(CallbackParticipant(turns.append, due_us))
+    watchdog.cancel()
+    watchdog.join()
     loop.close()
+    assert not loop.is_stopping, "only the watchdog woke the loop"
+    assert turns[0].boot_us >= due_us
 
 
 def test_drain_returns_at_most_its_limit() -> None:
