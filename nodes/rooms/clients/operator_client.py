@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Final, NamedTuple, TypeAlias, overload
 
@@ -16,7 +16,7 @@ from nodes.rooms.clients.auth_monitor import NOT_REACHED as NOT_REACHED
 from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor, not_reached_result
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
-from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED
 from nodes.rooms.wire.messages import RegistrarRequest as RegistrarRequest
 from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import (
@@ -37,12 +37,13 @@ from projections.rooms.events import is_operator
 ROUND_US: Final = 1_000_000
 """Length of one round of attempts. After it, reachable servers are retried on new connections.
 
-A handshake and a commit take a few milliseconds, and a failover about half a second. Only the first round may be
+A handshake and a commit take a few milliseconds, and a failover up to half a second. Only the first round may be
 shorter, because a request without enough time for a reply leaves the outcome unknown.
 """
 
+FIRST_RETRY_US: Final = 20_000
 PAUSE_S: Final = 0.1
-"""Pause between rounds while there is no primary."""
+"""The first and the longest pause before a server that refused the request is asked again."""
 
 Request: TypeAlias = RegistrarRequest | Reserve | Answer
 """Any request to a server. A client with a faculty's key may also reserve rooms and answer proposals."""
@@ -128,9 +129,9 @@ def _send_with_retries(
     servers: Sequence[_ServerConnection], request: Request, within_us: int
 ) -> ServerReply | ProposalReply | NoReply:
     started_us = read_clock().boot_us
+    pauses_us = _retry_delays_us()
     while True:
-        until_us = min(read_clock().boot_us + ROUND_US, started_us + within_us)
-        answer = _send_to_all_servers(servers, until_us)
+        answer = _send_to_all_servers(servers, started_us + within_us)
         elapsed_us = read_clock().boot_us - started_us
         if answer is not None:
             return (
@@ -143,37 +144,65 @@ def _send_with_retries(
         if is_final_round or all(server.should_give_up(elapsed_us) for server in servers):
             return _failure_reply(servers, request, elapsed_us)
         with interruptible():
-            time.sleep(PAUSE_S)
+            time.sleep(next(pauses_us) / 1_000_000)
 
 
-def _send_to_all_servers(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
-    """Send to all servers and return the first answer other than UNAVAILABLE, or None on timeout.
+def _send_to_all_servers(servers: Sequence[_ServerConnection], deadline_us: int) -> ServerAnswer | None:
+    """Run one round, and return the first answer other than UNAVAILABLE, or None.
 
-    `until_us` is in µs since boot. Servers that reply UNAVAILABLE or reject the key are not waited for. A server that
-    is too old for the request refuses it even as a backup, so its answer says nothing about the primary's.
+    `deadline_us` is the end of the last round, in µs since boot. Servers that reply UNAVAILABLE or reject the key are
+    not waited for. A server that is too old for the request refuses it even as a backup, so its answer says nothing
+    about the primary's.
     """
-    poller = zmq.Poller()
+    round_end_us = min(read_clock().boot_us + ROUND_US, deadline_us)
+    last_retry_us = min(round_end_us, deadline_us - ROUND_US)
+    reply_deadlines = dict.fromkeys(servers, round_end_us)
+    retry_times: dict[_ServerConnection, int] = {}
     for server in servers:
         server.send_request()
+    while True:
+        now_us = read_clock().boot_us
+        until_us = max((due_us for server, due_us in reply_deadlines.items() if not server.is_refused), default=0)
+        if now_us >= until_us:
+            return None
+        for server, retry_us in list(retry_times.items()):
+            if now_us >= retry_us:
+                del retry_times[server]
+                server.send_request()
+                reply_deadlines[server] = now_us + ROUND_US
+        for server in _wait_for_replies(reply_deadlines, min([until_us, *retry_times.values()]) - now_us):
+            del reply_deadlines[server]
+            answer = server.receive_answer()
+            if answer is None or server.is_too_old:
+                continue
+            if not isinstance(answer, Res) or answer.status != UNAVAILABLE:
+                return answer
+            # The server that has not replied may be dead, and this backup about to take over.
+            if answer.code == NOT_ACTIVE:
+                retry_us = read_clock().boot_us + next(server.retry_delays_us)
+                if retry_us < last_retry_us:
+                    retry_times[server] = retry_us
+
+
+def _wait_for_replies(servers: Collection[_ServerConnection], timeout_us: int) -> list[_ServerConnection]:
+    """Wait for a reply or a connection event, and return the servers that have replied."""
+    poller = zmq.Poller()
+    for server in servers:
         poller.register(server.socket, zmq.POLLIN)
         poller.register(server.events, zmq.POLLIN)
-    pending_servers = set(servers)
-    while (
-        not all(server.is_refused for server in pending_servers)
-        and (remaining_us := until_us - read_clock().boot_us) > 0
-    ):
-        with interruptible():
-            ready_sockets = dict(poller.poll(-(-remaining_us // 1_000)))
-        for server in servers:
-            server.monitor.read_connection_events()
-            if server.socket in ready_sockets:
-                poller.unregister(server.socket)
-                pending_servers.discard(server)
-                answer = server.receive_answer()
-                is_unavailable = isinstance(answer, Res) and answer.status == UNAVAILABLE
-                if answer is not None and not is_unavailable and not server.is_too_old:
-                    return answer
-    return None
+    with interruptible():
+        ready_sockets = dict(poller.poll(-(-timeout_us // 1_000)))
+    for server in servers:
+        server.monitor.read_connection_events()
+    return [server for server in servers if server.socket in ready_sockets]
+
+
+def _retry_delays_us() -> Iterator[int]:
+    """Yield delays that grow from FIRST_RETRY_US to PAUSE_S."""
+    delay_us = FIRST_RETRY_US
+    while True:
+        yield delay_us
+        delay_us = min(delay_us * 3 // 2, int(PAUSE_S * 1_000_000))
 
 
 def _find_permanent_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
@@ -218,6 +247,7 @@ class _ServerConnection:
         self._payload = payload_of(request)
         self._is_open = self._was_listening = self._was_authenticated = self._is_answered = False
         self._rounds_waited, self._rounds_per_attempt = 0, 1
+        self.retry_delays_us = _retry_delays_us()
         self.socket: Socket
         self.events: Socket
         self.monitor: AuthMonitor

@@ -93,10 +93,12 @@ def test_request_is_retried_until_the_primary_answers(context: Context, leader: 
     assert reply.answer == RELEASED
 
 
-@pytest.mark.slow
-def test_unresponsive_server_is_ignored_once_another_server_replies(context: Context) -> None:
-    with servers(a=[None], b=[BACKUP._replace(transaction_id="q1"), CLOSED]) as endpoints:
-        reply = ask(context, endpoints, CLOSE, LONG_US)
+def test_backup_is_asked_again_without_waiting_for_an_unresponsive_server(context, monkeypatch) -> None:
+    # There is time for only one round.
+    monkeypatch.setattr("nodes.rooms.clients.operator_client.ROUND_US", 20_000_000)
+    not_active = BACKUP._replace(transaction_id="q1")
+    with servers(a=[None], b=[not_active, not_active, CLOSED]) as endpoints:
+        reply = ask(context, endpoints, CLOSE, 39_000_000)
     assert isinstance(reply, ServerReply)
     assert reply.answer == CLOSED
 
