@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from es.limits import WAITERS_MAX
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
-from es.replication.effects import Refusal
+from es.replication.effects import BUSY, ClientAnswer, Refusal
 from es.replication.events import ReadConfirmed
 from es.replication.messages import ENGINE
 from es.replication.primary import PendingRead, PrimaryRole
@@ -39,6 +40,21 @@ class ExternalLogPrimary(PrimaryRole):
             self._record_kernel_event(batch, ReadConfirmed())
             self.reads[-1] = PendingRead(batch.last_seq, self.reads[-1].answer)
         return refusal
+
+    def read_position(self, waiter: Any, now: ClockReading) -> Refusal | None:
+        """Queue a read of the commit point. Like any read here, it waits for a new batch; see `submit`."""
+        batch = self.open_batch or self._rotate_batch(now)
+        if batch is None or self._unanswered_count >= WAITERS_MAX:
+            return BUSY
+        if not batch.entries:
+            self._record_kernel_event(batch, ReadConfirmed())
+        self.reads.append(PendingRead(batch.last_seq, ClientAnswer(waiter, None, batch.last_seq)))
+        self._unanswered_count += 1
+        return None
+
+    def is_cut_off(self, now_us: int) -> bool:
+        """Return False, because the external log acknowledges no heartbeats."""
+        return False
 
     def may_read(self, now_us: int) -> bool:
         """Return whether reads may be served, which is true once this primary's first batch has committed.

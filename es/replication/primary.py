@@ -111,6 +111,8 @@ class PrimaryRole:
         """The sealed batches that have not committed yet, oldest first."""
         self.reads: deque[PendingRead] = deque()
         """The answers that wait for an earlier batch to commit."""
+        self._position_reads: deque[PendingRead] = deque()
+        """The answers of `read_position`. They have their own queue, so that no batch in flight delays them."""
         self.peers: dict[Member, PeerProgress] = {}
         self._highest_acked_seq: dict[Member, int] = {}
         self._replaced_members: set[Member] = set()
@@ -168,6 +170,25 @@ class PrimaryRole:
             self.reads.append(PendingRead(batch.last_seq, ClientAnswer(waiter, decision.answer, decision.seq)))
         self._unanswered_count += 1
         return None
+
+    def read_position(self, waiter: Any, now: ClockReading) -> Refusal | None:
+        """Queue a read whose answer refers to the commit point (R7). Return like `submit`."""
+        if self._unanswered_count >= WAITERS_MAX:
+            return BUSY
+        # A new primary's commit point may lack events that its predecessor confirmed. Its first batch follows them.
+        seq = self.node.commit_seq if self.opened else self._first_batch_end_seq
+        self._position_reads.append(PendingRead(seq, ClientAnswer(waiter, None, seq)))
+        self._unanswered_count += 1
+        self._answer_waiting_reads(now.boot_us)
+        return None
+
+    def is_cut_off(self, now_us: int) -> bool:
+        """Return whether a backup that commits wait for has been silent for long enough to have taken over."""
+        for member in self.required_members - {self.node.me}:
+            peer = self.peers.get(member) or PeerProgress()
+            if now_us - max(peer.beacon_us, self._timeouts_start_us) > self.node.timing.grace_us:
+                return True
+        return False
 
     def _rotate_batch(self, now: ClockReading) -> BatchBuilder | None:
         """Seal the full batch, if any, and open another. Return None if too many batches are in flight."""
@@ -307,11 +328,14 @@ class PrimaryRole:
         self._seek_successor(now)
 
     def _answer_waiting_reads(self, now_us: int) -> None:
-        if not self.reads or self.reads[0].needs_seq > self.node.commit_seq or not self.may_read(now_us):
+        if not (self.reads or self._position_reads) or not self.may_read(now_us):
             return
         answers: list[ClientAnswer] = []
-        while self.reads and self.reads[0].needs_seq <= self.node.commit_seq:
-            answers.append(self.reads.popleft().answer)
+        for reads in (self.reads, self._position_reads):
+            while reads and reads[0].needs_seq <= self.node.commit_seq:
+                answers.append(reads.popleft().answer)
+        if not answers:
+            return
         self._unanswered_count -= len(answers)
         self.node.out.append(SendAnswers(None, self.copies_of(self.node.commit_seq), answers))
 

@@ -258,6 +258,21 @@ class Replica:
             self.failure = error  # recorded because the caller is application code, whose own errors are contained
             raise
 
+    def read_position(self, waiter: Any, now: ClockReading) -> Refusal | None:
+        """Ask for an event at or after every event that was confirmed so far. Return like `submit`.
+
+        The reply's `seq` is that event, and its `answer` is None.
+        """
+        # Readers keep asking, so their questions would fill the queue of a primary that cannot answer.
+        if self.leading is None or self.leading.leaves or self.role is Role.HALTED or self.is_cut_off(now):
+            return Refusal("NOT_ACTIVE")
+        return self.leading.read_position(waiter, now)
+
+    def is_cut_off(self, now: ClockReading) -> bool:
+        """Return whether this node is a primary that may have been replaced without learning of it."""
+        primary_role = self.leading  # read once, because the status thread calls this too
+        return primary_role is not None and primary_role.is_cut_off(now.boot_us)
+
     def flush(self, now: ClockReading) -> list[Effect]:
         """Start writing the submitted requests as one batch, if possible. Call this after each event loop iteration."""
         if self.leading is not None and self.leading.open_batch is not None:
