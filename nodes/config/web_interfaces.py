@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from nodes.config.cluster import BASE_PORTS, HOST, ROOMS, SERVERS_MIN, ClusterConfig, ServerConfig, http_address
 
+HTTPS_PORT: Final = 443
 PAGES_PORT: Final = 9680
 STATUS_PORT: Final = 9681
 _PORTS_PER_SERVER: Final = 6
@@ -38,7 +39,9 @@ class WebInterfaceConfig(NamedTuple):
     @property
     def browser_url(self) -> str:
         """The base URL for links, which works on other machines if there is a certificate."""
-        return self.url if self.https_host is None else f"https://{self.https_host}:{self.port}"
+        if self.https_host is None:
+            return self.url
+        return f"https://{self.https_host}:{self.port}".removesuffix(f":{HTTPS_PORT}")
 
 
 def web_interface(config: ClusterConfig, server: ServerConfig) -> WebInterfaceConfig:

@@ -1,7 +1,7 @@
 """Structured logging to stderr, or to a file with `--log-file`. Command output never goes to the log.
 
 Each line is a JSON object with the fields ts, level and event, plus others such as node, role, epoch, seq and tx. On a
-terminal, lines are formatted for human readers.
+terminal and in the systemd journal, lines are formatted for human readers.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from importlib import import_module
 from io import BufferedWriter, FileIO, TextIOWrapper
 from pathlib import Path
 from typing import Any, TextIO
+
+from nodes.process.service import is_journal, with_priority
 
 READING = "reading the log"
 """The progress event that a server logs periodically while it replays its log or copies it from a peer.
@@ -51,6 +53,8 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
         if is_terminal
         else structlog.processors.JSONRenderer(ensure_ascii=False, default=str)
     )
+    if log_file is None and is_journal(2):
+        renderer = _render_for_journal
     processors: list[Any] = [
         structlog.contextvars.merge_contextvars,
         add_log_node,
@@ -71,6 +75,15 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
         structlog.contextvars.bind_contextvars(**bound)
     _log_node.set(None)
     return stream
+
+
+def _render_for_journal(_logger: Any, _method: str, line: dict[str, Any]) -> str:
+    """Return the priority, the message and the other fields. The journal adds the time and the process."""
+    text = str(line["event"])
+    for name, value in line.items():
+        if name not in ("event", "level", "ts", "process", "exception"):
+            text += f" {name}={value!r}"
+    return with_priority(line["level"], f"{text}\n{line.get('exception', '')}")
 
 
 def _import_structlog(is_terminal: bool) -> Any:

@@ -16,7 +16,7 @@ from click.core import ParameterSource
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
 from nodes.config.file import has_no_settings, render_toml, unused_profile_warning
-from nodes.config.web_interfaces import web_interfaces
+from nodes.config.web_interfaces import HTTPS_PORT, web_interfaces
 from ops.cluster.machines.options import certificate_files, certificate_option, key_option, machine_option
 from ops.cluster.next_step import describe_next_step
 from ops.cluster.status_polling import urls_by_process_name
@@ -135,10 +135,12 @@ def init(
         if not systemd and len(list_machines(config)) == 1:
             click.echo(describe_next_step(config, cluster_flag), err=True)
     if systemd:
-        from ops.cluster.systemd_units import write_units
+        from ops.cluster.systemd_units import describe_installation, write_units
 
-        for path in write_units(load_next_start_config(directory), directory):
+        paths = write_units(load_next_start_config(directory), directory)
+        for path in paths:
             click.echo(path)
+        click.echo(describe_installation(paths), err=True)
 
 
 def _create_data_directories(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
@@ -301,7 +303,8 @@ def _port_rows(config: ClusterConfig) -> Iterator[dict[str, object]]:
 
 def _port_row(process: str, use: str, endpoint: str, callers: str) -> dict[str, object]:
     address = urlsplit(endpoint)
-    return {"host": address.hostname, "port": address.port, "process": process, "use": use, "from": callers}
+    port = address.port or HTTPS_PORT
+    return {"host": address.hostname, "port": port, "process": process, "use": use, "from": callers}
 
 
 def _load_next_start_config(directory: Path, config_file: Path | None) -> ClusterConfig:

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -80,6 +80,7 @@ def running_cluster(
     whole: bool = True,
     shared: bool = False,
     preload: Sequence[str] = (),
+    on_slow_start: Callable[[str], None] | None = None,
 ) -> Iterator[RunningCluster]:
     """Start a cluster and yield it once it is ready. Stop all of its processes on exit.
 
@@ -89,6 +90,7 @@ def running_cluster(
     whole: If False, start without servers and faculties whose data is damaged, as long as one server can serve.
     shared: Run the faculties in as few processes as the open file limit allows.
     preload: Modules to import while the processes start, for a process that the caller will start next.
+    on_slow_start: If given, a slow start does not fail, and this function receives a warning every minute.
 
     Raise `CommandExit` with the error message and exit status of any process that fails to start.
     """
@@ -99,10 +101,12 @@ def running_cluster(
         lock = DirectoryLock(run)
     except LogInUse:
         raise CommandExit(f"a cluster is already running in {directory}", REFUSED) from None
-    supervisor = Supervisor(log_directory(directory), lambda pids: write_process_ids(directory, pids), surroundings)
+    supervisor = Supervisor(
+        log_directory(directory), lambda pids: write_process_ids(directory, pids), surroundings, on_slow_start
+    )
     try:
         write_running_config(directory, config)
-        with _initialize_data_in_background(directory):
+        with _initialize_data_in_background(directory, None if on_slow_start else INITIALISED_WITHIN_S):
             preload_process_modules(config)
         machine = machine_of_directory(directory, config)
         if machine is None:  # a joined machine must be able to start while another machine's keys are revoked
@@ -305,7 +309,7 @@ def _launch_arguments(config: ClusterConfig, name: str, directory: Path, surroun
 
 
 @contextmanager
-def _initialize_data_in_background(directory: Path) -> Iterator[None]:
+def _initialize_data_in_background(directory: Path, time_limit_s: float | None) -> Iterator[None]:
     """Create the data directories in a child process while the block runs.
 
     Reading a damaged log can crash the child. That is ignored here, since the server reports the damage itself.
@@ -316,7 +320,7 @@ def _initialize_data_in_background(directory: Path) -> Iterator[None]:
             yield
         finally:
             try:
-                code = child.wait(INITIALISED_WITHIN_S)
+                code = child.wait(time_limit_s)
             except subprocess.TimeoutExpired:
                 child.kill()
                 child.wait()

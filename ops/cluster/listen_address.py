@@ -63,6 +63,8 @@ def open_listener(server: str, address: IpAddress, port: int) -> socket.socket:
         )
     except OSError as error:
         reason = os.strerror(error.errno or 0)
+        if isinstance(error, PermissionError):
+            reason += "; for a port below 1024, run `aulario init --systemd` and install the new units"
         raise CommandExit(
             f"{server} cannot listen on {format_host_and_port(address, port)}: {reason}", UNREACHABLE
         ) from None

@@ -12,13 +12,15 @@ import click
 from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig, ConfigError
 from nodes.config.file import unused_profile_warning
 from nodes.process import logs
+from nodes.process.service import ignore_hangup_without_terminal
 from ops.config.directory import config_path, is_cluster_directory, load_running_config
-from ops.config.machines import list_machines
+from ops.config.machines import check_reachable_address, list_machines, machine_of_directory
 from ops.terminal.options import format_cluster_flag, load_configuration, pasteable_option, process_options
 
 
 def initialize_process(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
     """Set up logging, make this process exit with its parent if requested, and return its configuration."""
+    ignore_hangup_without_terminal()
     if options["parent"] is not None:
         from nodes.process.parent_death import die_with_parent
 
@@ -28,6 +30,8 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
         remedy = f"check --dir, or create one with `aulario init {pasteable_option('--dir', options['directory'])}`"
         raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
     config = load_configuration(options["directory"], options["config_file"])
+    if options["config_file"] is None and (machine := machine_of_directory(directory, config)):
+        check_reachable_address(machine)
     log_file: Path | None = options["log_file"]
     logs.configure(level=options["log_level"], log_file=log_file, node=node, process=role)
     is_under_up = (

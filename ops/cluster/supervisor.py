@@ -88,17 +88,22 @@ class _SupervisedProcess:
 
 
 class Supervisor:
-    """Supervise the processes of one cluster. `on_change` receives all process ids by name after each start."""
+    """Supervise the processes of one cluster. `on_change` receives all process ids by name after each start.
+
+    If `on_slow_start` is given, it receives a warning when a wait exceeds its time limit, and the wait continues.
+    """
 
     def __init__(
         self,
         log_directory: Path,
         on_change: Callable[[Mapping[str, int]], None],
         surroundings: Surround = default_launch_options,
+        on_slow_start: Callable[[str], None] | None = None,
     ) -> None:
         log_directory.mkdir(parents=True, exist_ok=True)
         self._log_directory = log_directory
         self._on_pids_changed = on_change
+        self._on_slow_start = on_slow_start
         self._launch_options_for = surroundings
         self._children: dict[str, _SupervisedProcess] = {}
         self._faculties_by_process: dict[str, Sequence[str]] = {}
@@ -146,6 +151,10 @@ class Supervisor:
     def is_process_running(self, name: str) -> bool:
         """Return whether a process is running right now, even before `poll_exited` has reported its exit."""
         return self._children[name].process.poll() is None
+
+    def has_unreported_exit(self) -> bool:
+        """Return whether `poll_exited` would return a name."""
+        return any(child.ended_s is None and child.process.poll() is not None for child in self._children.values())
 
     def have_all_exited(self, *, restarts: bool) -> bool:
         """Return whether all cluster processes have exited and none will be restarted."""
@@ -235,7 +244,8 @@ class Supervisor:
         Raise `CommandExit` on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
         whenever a server reports progress in reading its log.
         """
-        deadline_s = time.monotonic() + time_limit_s
+        began_s = time.monotonic()
+        deadline_s = began_s + time_limit_s
         while True:
             reason = unreadiness()
             for name in (exited := self.poll_exited()):
@@ -246,8 +256,12 @@ class Supervisor:
             if any(self._has_log_read_progressed(child) for child in self._children.values()):
                 deadline_s = time.monotonic() + time_limit_s
             if time.monotonic() > deadline_s:
-                raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {reason}", UNREACHABLE)
-            time.sleep(READY_POLL_S)
+                if self._on_slow_start is None:
+                    raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {reason}", UNREACHABLE)
+                self._on_slow_start(f"still waiting after {time.monotonic() - began_s:.0f} s: {reason}")
+                deadline_s = time.monotonic() + time_limit_s
+            # On a slow machine, frequent polls would take processor time from the processes that are starting.
+            time.sleep(min(max(READY_POLL_S, (time.monotonic() - began_s) / 50), 1.0))
 
     def stop(self) -> None:
         """Stop all processes with SIGINT, and with SIGKILL after ten seconds. SIGCONT wakes any that are suspended.

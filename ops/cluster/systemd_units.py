@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
+from nodes.config.web_interfaces import web_interface
 from ops.config.directory import write_file_atomically
 
 SERVICE: Final = """\
@@ -23,14 +25,17 @@ StartLimitIntervalSec=0
 Type={type}
 User={user}
 ExecStart={command}
+SyslogIdentifier=%N
 Restart=on-failure
 RestartPreventExitStatus=1 2 4
+RestartForceExitStatus=SIGHUP
 RestartSec=5
 OOMPolicy=continue
 TimeoutStartSec=infinity
 {watchdog}# Enough for a server, or for 39 faculties in one process: n faculties need 832 * n + 257 open files.
 LimitNOFILE=32768
 
+{sandbox}
 [Install]
 WantedBy=multi-user.target
 """
@@ -44,6 +49,34 @@ Description=Aulario backup
 Type=oneshot
 User={user}
 ExecStart={command}
+SyslogIdentifier=%N
+
+{sandbox}"""
+SANDBOX: Final = """\
+ProtectSystem=strict
+ProtectHome=read-only
+ReadWritePaths={paths}
+{temporary_files}
+CapabilityBoundingSet={capabilities}
+AmbientCapabilities={capabilities}
+NoNewPrivileges=yes
+PrivateDevices=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+LockPersonality=yes
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+# ZeroMQ lists the network interfaces through netlink.
+RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
 """
 TIMER: Final = """\
 [Unit]
@@ -76,17 +109,38 @@ def write_units(config: ClusterConfig, directory: Path) -> list[Path]:
     return paths
 
 
+def describe_installation(paths: Sequence[Path]) -> str:
+    """Return the commands that install and start the units at `paths`."""
+    if not paths:
+        return "no units were written, because no process has its data on this machine"
+    names = [path.name for path in paths if path.name != "aulario-backup.service"]  # its timer starts it
+    return (
+        "next: install and start the units:\n"
+        f"  sudo cp -r {shlex.quote(str(paths[0].parent))}/. /etc/systemd/system\n"  # only root may be able to list it
+        f"  sudo systemctl enable --now {' '.join(names)}"
+    )
+
+
 def build_units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]:
     """Yield the units for the processes whose data is on this machine. They run as the owner of `directory`."""
     user = directory.owner()
+    own_paths = [directory, *(path for _, path in config.directories())]
+    default_sandbox = _build_sandbox(own_paths)
 
     def exec_start_line(*arguments: str) -> str:
         return " ".join(map(_quote_for_systemd, (*_executable_arguments(), *arguments, "--dir", str(directory))))
 
-    def build_service_unit(name: str, description: str, *arguments: str, type_: str = "notify") -> SystemdUnit:
+    def build_service_unit(
+        name: str, description: str, *arguments: str, type_: str = "notify", sandbox: str = default_sandbox
+    ) -> SystemdUnit:
         watchdog = "WatchdogSec=30\n" if type_ == "notify" else ""
         text = SERVICE.format(
-            what=description, type=type_, user=user, command=exec_start_line(*arguments), watchdog=watchdog
+            what=description,
+            type=type_,
+            user=user,
+            command=exec_start_line(*arguments),
+            watchdog=watchdog,
+            sandbox=sandbox,
         )
         return SystemdUnit(f"aulario-{name}.service", text)
 
@@ -98,10 +152,33 @@ def build_units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]
     if faculties := [str(faculty.id) for faculty in config.faculties if faculty.data.exists()]:
         yield build_service_unit("faculties", "faculties", "faculty", *faculties)
     if servers:
-        yield build_service_unit("web", "pages", "web", type_="exec")
-        target = str(directory.with_name(f"{directory.name}-backup"))
-        yield SystemdUnit("aulario-backup.service", BACKUP.format(user=user, command=exec_start_line("backup", target)))
+        interface = web_interface(config, servers[0])
+        socket_paths = [] if interface.socket is None else [interface.socket.parent]
+        sandbox = _build_sandbox(own_paths + socket_paths, "CAP_NET_BIND_SERVICE" if interface.port < 1024 else "")
+        yield build_service_unit("web", "pages", "web", type_="exec", sandbox=sandbox)
+
+        target = directory.with_name(f"{directory.name}-backup")
+        # The first backup creates the target, which may also be a link to another disk.
+        sandbox = _build_sandbox([target, *own_paths, target.parent])
+        command = exec_start_line("backup", str(target))
+        yield SystemdUnit("aulario-backup.service", BACKUP.format(user=user, command=command, sandbox=sandbox))
         yield SystemdUnit("aulario-backup.timer", TIMER)
+
+
+def _build_sandbox(writable_paths: Iterable[Path], capabilities: str = "") -> str:
+    paths: list[Path] = []
+    for path in map(Path.resolve, writable_paths):
+        # ReadWritePaths has no escape for control characters.
+        printable = next(each for each in (path, *path.parents) if str(each).isprintable())
+        if not any(printable.is_relative_to(earlier) for earlier in paths):
+            paths.append(printable)
+    is_in_tmp = any(path.is_relative_to("/tmp") or path.is_relative_to("/var/tmp") for path in paths)
+    return SANDBOX.format(
+        # With "-", a path may be missing. Unlike in a command, "$" is not special.
+        paths=" ".join(_quote_for_systemd(f"-{path}").replace("$$", "$") for path in paths),
+        temporary_files="ReadWritePaths=/tmp" if is_in_tmp else "PrivateTmp=yes",
+        capabilities=capabilities,
+    )
 
 
 def _executable_arguments() -> list[str]:

@@ -80,6 +80,20 @@ def machine_of_directory(directory: Path, config: ClusterConfig) -> ClusterMachi
     return find_machine(config, name)
 
 
+def check_reachable_address(machine: ClusterMachine) -> None:
+    """Raise ConfigError if this machine's name resolves to loopback, as Debian's installer arranges with 127.0.1.1."""
+    import socket  # slow to import
+
+    try:
+        address = socket.gethostbyname(machine.host)
+    except OSError:
+        return  # listening on the name fails too, and reports why
+    if address != machine.host and ip_address(address).is_loopback:
+        raise ConfigError(
+            "", f"{machine.host} resolves to {address} here, which other machines cannot reach; correct /etc/hosts"
+        )
+
+
 def config_with_hosts(config: ClusterConfig, hosts: Mapping[str, str]) -> ClusterConfig:
     """Return the configuration with its processes moved to `hosts`, which are keyed by server name or WITNESS.
 

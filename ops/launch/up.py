@@ -17,6 +17,7 @@ from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY
 from nodes.config.file import unused_profile_warning
 from nodes.keys.public_keys import KeysError
 from nodes.process.parent_death import die_with_parent
+from nodes.process.service import is_journal
 from nodes.rooms.catalog_file import cell_format_note, describe_reserved_rooms_column, format_catalog_csv
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
@@ -45,7 +46,7 @@ from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
 from ops.terminal.time_zone import set_display_zone
-from ops.web.command import create_sign_in_link, exposed_web_warning, is_stdout_systemd_journal
+from ops.web.command import create_sign_in_link, exposed_web_warning
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
@@ -138,7 +139,7 @@ def up(
 
     With --restart, a process that dies is restarted after a second. The delay grows if it keeps dying,
     up to half a minute. A process that exits because of invalid configuration (exit code 2) or a log
-    that cannot be trusted (4) is not restarted.
+    that cannot be trusted (4) is not restarted. A start that takes over a minute is reported, and does not fail.
 
     \b
     Examples:
@@ -186,7 +187,9 @@ def up(
     interrupt_on_signals()
     has_web = config.application == ROOMS and not no_web and (machine is None or bool(machine.servers))
     preload = ["ops.web.process"] if has_web else []
-    with running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster:
+    with running_cluster(
+        directory, config, whole=False, shared=not apart, preload=preload, on_slow_start=warn if restart else None
+    ) as cluster:
         for name in cluster.failed_processes:
             _report_exit(cluster, name, restart=restart)
         _start_optional_services(
@@ -196,7 +199,7 @@ def up(
             _adopt_logged_settings(config, directory, may_activate=machine is None)
             cluster.ready["term"] = _term_status(config)
         if has_web:
-            start_web(cluster, directory, web_listen)
+            start_web(cluster, directory, web_listen, keep_waiting=restart)
         if chat:
             cluster.ready[CHAT] = _await_chat_status(cluster, directory, web_listen, guests=guests)
         set_display_zone(config.time_zone)
@@ -362,7 +365,9 @@ def _would_leak_sign_in_links(config: ClusterConfig, web_address: IpAddress | No
     return (has_https or is_exposed(web_address)) and not sys.stdout.isatty()
 
 
-def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | None) -> None:
+def start_web(
+    cluster: RunningCluster, directory: Path, address: IpAddress | None, *, keep_waiting: bool = False
+) -> None:
     """Start the web interface, wait until it responds, and add its link to the output of `aulario up`.
 
     If it exits first, the cluster keeps running and `supervise` reports the reason.
@@ -378,9 +383,13 @@ def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | Non
             if not supervisor.is_process_running(WEB):
                 return
             if time.monotonic() > deadline_s:
-                raise TimeoutError(f"{interface.url} does not answer yet")
+                if not keep_waiting or supervisor.has_unreported_exit():  # nothing is restarted during this wait
+                    raise TimeoutError(f"{interface.url} does not answer yet")
+                warn(f"still waiting for the web interface at {interface.url}")
+                deadline_s = time.monotonic() + READY_WITHIN_S
             time.sleep(READY_POLL_S)
-        if is_stdout_systemd_journal() or _would_leak_sign_in_links(cluster.config, address):
+        # Other users may be able to read the journal.
+        if is_journal(1) or _would_leak_sign_in_links(cluster.config, address):
             cluster.ready[WEB] = {"url": f"{interface.browser_url}/entrar"}
             warn(f"`{sign_in_link_command(directory.absolute())}` prints a sign-in link")
         else:

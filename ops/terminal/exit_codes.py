@@ -13,6 +13,7 @@ import click
 
 from es.durable_files import DISK_REFUSES
 from es.errors import EsError
+from nodes.process.service import with_priority
 from ops.terminal.wrapping import echo
 
 OK = 0
@@ -123,7 +124,7 @@ def _run_for_exit_code(command: Callable[[], object]) -> int:
         if known_ending is None:
             raise
         sentence, exit_code = known_ending
-        echo(f"Error: {sentence}", err=True)
+        echo(with_priority("error", f"Error: {sentence}"), err=True)
         return exit_code
 
 

@@ -12,6 +12,7 @@ from es.name_validation import clean_text
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret, load_secret
+from nodes.process.service import ignore_hangup_without_terminal, with_priority
 from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.commands import open_grant_log, open_grant_store, warn_if_not_replicated
 from ops.cluster.grants.model import FEED
@@ -48,12 +49,6 @@ def create_requester_link(directory: Path, config: ClusterConfig, account: str) 
     return f"{web_base_url(config)}/entrar#{code}"
 
 
-def is_stdout_systemd_journal() -> bool:
-    """Return whether stdout goes to the systemd journal, which other users may be able to read."""
-    status = os.fstat(1)
-    return os.environ.get("JOURNAL_STREAM") == f"{status.st_dev}:{status.st_ino}"
-
-
 def exposed_web_warning(config: ClusterConfig, address: IpAddress | None) -> str:
     """Return the warning for a web interface that other machines may reach."""
     return (
@@ -85,6 +80,7 @@ def web(
     """
     if context.invoked_subcommand is not None:
         return
+    ignore_hangup_without_terminal()
     directory = directory.absolute()
     config = load_configuration(directory, None)
     interface = local_web_interface(config, server)
@@ -99,7 +95,7 @@ def web(
         open_https_listener(config, interface, listen) as https,
     ):
         if is_exposed(http_address):
-            echo(exposed_web_warning(config, listen), err=True)
+            echo(with_priority("warning", exposed_web_warning(config, listen)), err=True)
         if parent is not None:  # `up` prints the address itself
             die_with_parent(parent)
         elif sys.stdout.isatty():

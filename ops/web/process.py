@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import logging
 import os
 import shlex
 import socket
@@ -19,6 +20,7 @@ import uvicorn
 from es.durable_files import attach_path_to_errors
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
+from nodes.process.service import with_priority
 from ops.cluster.launcher import interrupt_on_signals
 from ops.config.directory import is_cluster_directory
 from ops.web.api import app as api
@@ -105,6 +107,11 @@ class _WebServer(uvicorn.Server):
         await super().shutdown(sockets)
 
 
+class _PriorityFormatter(logging.Formatter):
+    def format(self, record: logging.LogRecord) -> str:
+        return with_priority(record.levelname.lower(), super().format(record))
+
+
 def _listen_for_proxy(path: Path) -> socket.socket:
     """Open the Unix socket for the university's proxy.
 
@@ -121,7 +128,7 @@ def _listen_for_proxy(path: Path) -> socket.socket:
     except PermissionError:
         reason = f"{path} does not have the group of its directory, so a proxy of that group cannot connect"
         command = shlex.join(["chmod", "g+s", str(path.parent)])
-        click.echo(f"{reason}: run `{command}` and restart the web server", err=True)
+        click.echo(with_priority("warning", f"{reason}: run `{command}` and restart the web server"), err=True)
     listener.listen()
     return listener
 
@@ -161,6 +168,9 @@ def serve(
 ) -> None:
     """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
+    log_handler = logging.StreamHandler()
+    log_handler.setFormatter(_PriorityFormatter())
+    logging.basicConfig(handlers=[log_handler])
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
     follower = LogFollower(config, interface.name)
     people = UserSessions(config, directory, FollowedGrantLog(config, follower))

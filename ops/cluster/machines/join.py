@@ -4,24 +4,21 @@ from __future__ import annotations
 
 import json
 import os
-import shlex
 import shutil
-import socket
-from ipaddress import ip_address
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import click
 
 from es.durable_files import flush_directory
-from nodes.config.cluster import ClusterConfig
+from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.file import load
 from nodes.replication.datadir import initialise_server, initialise_witness
 from ops.cluster.machines import bundle
-from ops.cluster.systemd_units import write_units
+from ops.cluster.systemd_units import describe_installation, write_units
 from ops.config.directory import config_path
 from ops.config.local_servers import is_local_host
-from ops.config.machines import ClusterMachine, machine_of_directory
+from ops.config.machines import ClusterMachine, check_reachable_address, machine_of_directory
 from ops.config.sample_faculties import sample_faculty_names
 from ops.log.copying import restore_log
 from ops.log.program_ids import create_program_registry
@@ -75,10 +72,7 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
 
     echo(f"{directory}: {machine.description} of cluster {config.cluster_id}")
     if systemd:
-        names = [unit.name for unit in unit_paths if unit.name != "aulario-backup.service"]  # its timer starts it
-        click.echo("next: install and start the units:", err=True)
-        click.echo(f"  sudo cp {shlex.quote(str(directory / 'systemd'))}/* /etc/systemd/system", err=True)
-        click.echo(f"  sudo systemctl enable --now {' '.join(names)}", err=True)
+        click.echo(describe_installation(unit_paths), err=True)
     else:
         click.echo(f"next: {pasteable_command('up', [], pasteable_option('--dir', directory))}", err=True)
     echo(f"{path} contains secret keys; delete it and its copies", err=True)
@@ -105,12 +99,10 @@ def _check_address_is_local(path: Path, machine: ClusterMachine) -> None:
             "copy it there, or use this machine's bundle",
             REFUSED,
         )
-    # Debian maps a machine's own name to 127.0.1.1, where its peers could not reach it.
-    address = socket.gethostbyname(machine.host)
-    if address != machine.host and ip_address(address).is_loopback:
-        raise CommandExit(
-            f"{machine.host} resolves to {address} here, which other machines cannot reach; correct /etc/hosts", REFUSED
-        )
+    try:
+        check_reachable_address(machine)
+    except ConfigError as error:
+        raise CommandExit(str(error), REFUSED) from None
 
 
 def _install_bundle(contents: Path, config: ClusterConfig, machine: ClusterMachine, directory: Path) -> None:

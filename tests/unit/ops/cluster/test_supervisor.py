@@ -277,3 +277,10 @@ def test_stop_ends_although_an_interrupt_left_a_childs_lock_held(tmp_path: Path)
     supervisor.stop()
     assert process.returncode is not None
     assert not Path(f"/proc/{process.pid}").exists()
+
+
+def test_slow_start_is_reported_and_waited_for(tmp_path):
+    warnings = []
+    supervisor = Supervisor(tmp_path, lambda _: None, on_slow_start=warnings.append)
+    supervisor.await_ready(lambda: None if len(warnings) == 2 else "no answer from witness", 0)
+    assert [warning.partition(": ")[2] for warning in warnings] == ["no answer from witness"] * 2

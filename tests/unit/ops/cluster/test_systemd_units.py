@@ -7,6 +7,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -61,3 +62,35 @@ def test_units_written_by_python_dash_m_name_an_executable(tmp_path: Path, monke
     command = command_of(witness_unit(tmp_path))
     assert os.access(command[0], os.X_OK)
     assert command[-5:-2] == ["-m", "aulario", "witness"]
+
+
+def server_units(directory, **settings):
+    config = single_host_config(directory, cluster_id="c")
+    server = replace(config.servers[0], **settings)
+    server.data.mkdir(parents=True)
+    directory.mkdir(exist_ok=True)
+    return dict(build_units(replace(config, servers=(server, config.servers[1])), directory))
+
+
+def test_units_can_write_to_directories_outside_the_cluster(tmp_path):
+    units = server_units(tmp_path / "c", data=tmp_path / "disk", web_socket=tmp_path / "proxy/web.sock")
+    own = f"-{tmp_path}/c -{tmp_path}/disk"
+    assert f"ReadWritePaths={own}\n" in units["aulario-server-a.service"]
+    assert f"ReadWritePaths={own} -{tmp_path}/proxy\n" in units["aulario-web.service"]
+    assert f"ReadWritePaths=-{tmp_path}/c-backup {own} -{tmp_path}\n" in units["aulario-backup.service"]
+
+
+@pytest.mark.parametrize(("port", "expected"), [(443, ["aulario-web.service"]), (8443, [])])
+def test_only_a_web_interface_on_a_low_port_gets_a_capability(tmp_path, port, expected):
+    units = server_units(tmp_path, web_port=port)
+    assert [name for name, text in units.items() if "AmbientCapabilities=CAP_NET_BIND_SERVICE" in text] == expected
+
+
+@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="needs systemd-analyze: apt-get install systemd")
+@pytest.mark.parametrize("name", ["aulario-server-a.service", "aulario-web.service", "aulario-backup.service"])
+def test_exposure_is_at_most_three(tmp_path, name):
+    text = server_units(tmp_path, web_port=443)[name]
+    (tmp_path / name).write_text(text.replace("User=root", "User=aulario"))
+    command = ["systemd-analyze", "security", "--offline=true", "--threshold=30", tmp_path / name]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60)
+    assert result.returncode == 0, result.stdout
