@@ -46,6 +46,8 @@ class ServerStatus:
     def describe(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
         server, replica, node = self._server_config, self._replica, self._replica.node
+        # Read this first: a server that becomes primary meanwhile must not report the previous epoch's in-sync set.
+        is_active = replica.active
         register, skew_us = node.register, replica.clock_skew_us(read_clock())
         return {
             "kind": "server",
@@ -58,7 +60,7 @@ class ServerStatus:
             "data": str(server.data),
             "role": "primary" if replica.leading is not None else "backup",
             "state": replica.role.value,
-            "active": replica.active,
+            "active": is_active,
             "ready": self.is_ready(),
             "epoch": node.epoch,
             "seq": node.chain.head.seq,

@@ -56,9 +56,12 @@ class LedgerCluster:
         )
 
     def in_sync(self) -> bool:
-        """Return whether both servers are in sync."""
+        """Return whether a primary serves with both servers in sync.
+
+        The first register lists both servers too, but a primary starts alone and then adds its backup.
+        """
         statuses = [fetch_status(server.http) for server in self.config.servers]
-        return all(status is not None and status["in_sync"] == ["a", "b"] for status in statuses)
+        return any(status and status["active"] and status["in_sync"] == ["a", "b"] for status in statuses)
 
     def ask(self, principal: Principal, **fields: Any) -> Any:
         """Send a request, and return the primary's reply once there is a primary."""
