@@ -1,4 +1,4 @@
-"""The route table of requesters, which replaces the site's. A new page is closed to them until it is listed there."""
+"""The route table of requesters, which replaces the site's. Some of their pages have the paths of staff pages."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from starlette.exceptions import HTTPException
 from starlette.middleware import Middleware
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import HTMLResponse, JSONResponse, RedirectResponse, Response
-from starlette.routing import BaseRoute, Mount, Route, WebSocketRoute
+from starlette.routing import Mount
 from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket, WebSocketDisconnect
@@ -40,6 +40,7 @@ from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
 from ops.web.requester_routes import RequesterRoutes
+from ops.web.routes import Access, PageRoute, StreamRoute, check_access_declared
 from ops.web.security_middleware import add_security_middleware, is_api_call
 from ops.web.sessions import LOAD_ANEW, current_user, is_requester
 from ops.web.shared_refreshes import SharedRefreshMiddleware
@@ -77,12 +78,12 @@ class WebApp:
     public_path              path under which its pages need no sign-in
     api                      serves everything under /api, without sessions
 
-    Requesters get `requester_routes` and `requester_navigation` instead of `routes` and `navigation`.
+    Requesters get `requester_navigation` instead of `navigation`.
     """
 
     name: str
     folder: Path
-    routes: Sequence[BaseRoute]
+    routes: Sequence[PageRoute | StreamRoute]
     navigation: Sequence[NavigationEntry] = ()
     lifespan: Callable[[LiveUpdateHub], AbstractAsyncContextManager[None]] | None = None
     freshness: Callable[[], Freshness] | None = None
@@ -91,7 +92,6 @@ class WebApp:
     own_authentication_path: str | None = None
     api: ASGIApp | None = None
     public_path: str | None = None
-    requester_routes: Sequence[BaseRoute] = ()
     requester_navigation: Sequence[NavigationEntry] = ()
 
 
@@ -127,16 +127,18 @@ def build_asgi_app(
     site = SiteContext(parts, people)
     exempt_prefixes = [part.own_authentication_path for part in parts if part.own_authentication_path]
     exempt_prefixes += [f"{part.public_path}/" for part in parts if part.public_path]
-    requester_routes: list[BaseRoute] = [Route("/", _redirect_home), Route(sessions.LASTS, sessions.check_session)]
-    requester_routes += [route for part in parts for route in part.requester_routes]
+    routes: list[PageRoute | StreamRoute] = [
+        PageRoute("/", _redirect_home, Access.SIGNED_IN),
+        PageRoute(sessions.STATUS, _serve_status, Access.PUBLIC),
+        StreamRoute("/vivo", _stream_live_updates, Access.STAFF),
+        *sessions.build_routes(render_template),
+        *(route for part in parts for route in part.routes),
+    ]
+    check_access_declared(routes, partial(sessions.needs_session, exempt_prefixes=tuple(exempt_prefixes)))
     app = Starlette(
         routes=[
-            RequesterRoutes(requester_routes, exempt_prefixes),
-            Route("/", _redirect_home),
-            Route(sessions.STATUS, _serve_status),
-            WebSocketRoute("/vivo", _stream_live_updates),
-            *sessions.build_routes(render_template),
-            *(route for part in parts for route in part.routes),
+            RequesterRoutes([route for route in routes if route.access.includes_requesters], exempt_prefixes),
+            *(route for route in routes if route.access is not Access.REQUESTERS),
             *(_mount_static_files(f"/static/{part.name}", part.folder) for part in parts),
             _mount_static_files("/static", HERE),
         ],

@@ -11,7 +11,6 @@ from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import URL
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket
 
@@ -20,6 +19,7 @@ from ops.cluster.sign_in_codes import hash_sign_in_code
 from ops.text.translations import LANGUAGES, get_translations, negotiate_language
 from ops.web.authentication import SESSION_S, SignedInUser, UserSessions
 from ops.web.forms import read_form
+from ops.web.routes import Access, PageRoute
 from ops.web.security_middleware import RESPONSE_HEADER_BYTES_MAX, is_from_proxy
 
 SIGN_IN: Final = "/entrar"
@@ -122,8 +122,14 @@ def _decode_header(value: str) -> str:
 
 
 def current_user(connection: HTTPConnection) -> SignedInUser | None:
-    """Return the signed-in person. It is never None on routes that require a session."""
+    """Return the signed-in person, or None for a visitor of a public route."""
     person: SignedInUser | None = getattr(connection.state, "person", None)
+    return person
+
+
+def signed_in_user(connection: HTTPConnection) -> SignedInUser:
+    person = current_user(connection)
+    assert person is not None, "only a public route has no user"
     return person
 
 
@@ -144,7 +150,7 @@ def preferred_language(request: HTTPConnection) -> str:
     return language if language in LANGUAGES else negotiate_language(request.headers.get("accept-language", ""))
 
 
-def build_routes(page: Page) -> Sequence[BaseRoute]:
+def build_routes(page: Page) -> Sequence[PageRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
     def render_form(request: Request, status: int, next_url: str, code: str = "", **values: Any) -> Response:
@@ -190,11 +196,11 @@ def build_routes(page: Page) -> Sequence[BaseRoute]:
         return response
 
     return [
-        Route(SIGN_IN, show_form),
-        Route(LASTS, check_session),
-        Route(SIGN_IN, sign_in, methods=["POST"]),
-        Route(SIGN_OUT, sign_out, methods=["POST"]),
-        Route(LANGUAGE, set_language_cookie, methods=["POST"]),
+        PageRoute(SIGN_IN, show_form, Access.PUBLIC),
+        PageRoute(LASTS, check_session, Access.SIGNED_IN),
+        PageRoute(SIGN_IN, sign_in, Access.PUBLIC, methods=["POST"]),
+        PageRoute(SIGN_OUT, sign_out, Access.PUBLIC, methods=["POST"]),
+        PageRoute(LANGUAGE, set_language_cookie, Access.PUBLIC, methods=["POST"]),
     ]
 
 

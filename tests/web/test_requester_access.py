@@ -81,7 +81,7 @@ def all_routes(site, monkeypatch):
     parts = process._build_apps(directory, config, LogFollower(config))
     server.build_asgi_app(parts, UserSessions(config, directory))
     routes = {f"{endpoint.method} /api{endpoint.path}" for endpoint in ENDPOINTS}
-    for route in [*applications[0]["routes"][1:], *(route for part in parts for route in part.requester_routes)]:
+    for route in [*applications[0]["routes"][1:], *(route for part in parts for route in part.routes)]:
         if isinstance(route, WebSocketRoute):
             routes.add(f"WEBSOCKET {route.path}")
         elif isinstance(route, Mount):

@@ -169,15 +169,11 @@ class CommandSender:
     ) -> RegistrarAnswer | None:
         """Send an administrative command to the servers as `principal`, and return the reply or None, like
         `send_room_request`.
-
-        After a reply, wait briefly for its event to reach the read model, so that the next page shows the change.
         """
         if isinstance(request, PlacementsRequest) and (refusal := refusal_if_too_large(request)):
             return refusal
         answer = await self._ask_primary(principal, request, on_start, person, SETTLE_PATIENCE_S)
         assert not isinstance(answer, Proposal), "only a request for rooms gets a proposal"
-        if answer is not None and answer.receipt is not None:
-            await self._follower.wait_for_seq(answer.receipt.seq)
         return answer
 
     async def decide(
@@ -210,9 +206,12 @@ class CommandSender:
             answer, _ = ask_primary(self._config, request, sender.key_principal_for(role), sockets, self._allow_list)
             return None if is_unanswered(answer) else answer
 
-        return await self._send_unless_in_flight(
+        reply = await self._send_unless_in_flight(
             (role, request), partial(self._start_thread, send_to_primary), on_start, wait_s
         )
+        if isinstance(reply, RegistrarAnswer) and reply.receipt is not None:
+            await self._follower.wait_for_seq(reply.receipt.seq)  # so that the next page shows the change
+        return reply
 
     async def _send_unless_in_flight(
         self,

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from functools import partial
 from uuid import uuid4
+
+from starlette.requests import Request
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
 from ops.services.imports.new_faculties import plan_new_faculties
-from ops.web.actions.commands import CommandSender, operator_principal
-from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.page_action import PageAction
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.commands import ACCEPTED
 
@@ -39,18 +40,14 @@ class UnknownFaculties:
         return bool(self.offer.names or self.offer.typos)
 
     async def add_offered_faculties(
-        self, commands: CommandSender, person: SignedInUser, confirmed_names: Collection[str], people: UserSessions
+        self, request: Request, commands: CommandSender, confirmed_names: Collection[str]
     ) -> bool:
         """Add the offered faculties and the `confirmed_names` typos, as an operator. Return whether that succeeded."""
-        operator = operator_principal(person)
-        assert operator is not None
         offer = plan_new_faculties(self._config, self._follower.history.faculties, self._unknown_names, confirmed_names)
         self.error = offer.error
         if offer.can_add:
-            note = partial(people.record_in_audit_trail, person, "added faculties", faculties=offer.names)
-            answer = await commands.send_admin_command(
-                operator, DirectoryRequest(str(uuid4()), offer.to_directory_change), note, person
-            )
+            action = PageAction(request, "added faculties", faculties=offer.names)
+            answer = await action.send(commands, DirectoryRequest(str(uuid4()), offer.to_directory_change))
             if answer is None:
                 self.error = "no primary answered"
             elif isinstance(answer, Res) and answer.status != ACCEPTED:

@@ -12,7 +12,6 @@ from urllib.parse import quote
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import Route, WebSocketRoute
 from starlette.websockets import WebSocket
 
 from nodes.chat.rpc_client import Sockets, open_sockets
@@ -26,6 +25,7 @@ from ops.web.chat.message_history import MessageHistoryReader
 from ops.web.chat.open_page_limit import OpenPageLimiter
 from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import read_form
+from ops.web.routes import Access, PageRoute, StreamRoute
 from ops.web.server import NavigationEntry, WebApp, render_template, translations_for
 from ops.web.sessions import current_user
 
@@ -117,10 +117,10 @@ def build_app(chat_state: SharedChatState) -> WebApp:
         folder=Path(__file__).parent,
         routes=[
             *landing_page.build_routes(people),
-            Route(PATH + "{name}/", show_chat_page),
-            Route(PATH + "{name}/", sign_in, methods=["POST"]),
-            Route(PATH + "{name}/salir", sign_out, methods=["POST"]),
-            WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
+            PageRoute(PATH + "{name}/", show_chat_page, Access.PUBLIC),
+            PageRoute(PATH + "{name}/", sign_in, Access.PUBLIC, methods=["POST"]),
+            PageRoute(PATH + "{name}/salir", sign_out, Access.PUBLIC, methods=["POST"]),
+            StreamRoute(PATH + "{name}/vivo", serve_websocket, Access.PUBLIC),
         ],
         navigation=[
             NavigationEntry(

@@ -7,18 +7,18 @@ from typing import Final
 from urllib.parse import quote
 
 from starlette.concurrency import run_in_threadpool
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import fold_for_search
 from nodes.keys.principals import Principal
 from ops.web.actions.commands import operator_principal
+from ops.web.actions.page_action import PageAction
 from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import read_form
 from ops.web.rooms.views.downloads import table_download_response
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 
@@ -36,7 +36,7 @@ def may_use_chat(people: ChatUserSessions, person: SignedInUser) -> bool:
     return operator_principal(person) is not None or bool(people.principals_for_proxy_user(person))
 
 
-def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
+def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
     """Return the routes of `/mensajes`."""
 
     def search_people(query: str) -> Sequence[Principal]:
@@ -60,9 +60,7 @@ def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
 
     def create_sign_in_link(request: Request, person: Principal) -> str:
         """Create a sign-in link with the host name that the operator's browser used, and add it to the audit trail."""
-        operator = current_user(request)
-        assert operator is not None, "this route requires a signed-in person"
-        request.state.sessions.record_in_audit_trail(operator, "made a link", whose=str(person))
+        PageAction(request, "made a link", whose=str(person)).record()
         host = f"{request.url.scheme}://{request.headers['host']}"
         return f"{host}{chat_page_path(person.name)}#{people.create_sign_in_code(person)}"
 
@@ -75,8 +73,6 @@ def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
         return render_template(request, "chat/people.html", own=identities, is_operator=False, page_path=chat_page_path)
 
     async def create_links(request: Request) -> Response:
-        if operator_principal(current_user(request)) is None:
-            raise HTTPException(403)
         form, translate = await read_form(request), translations_for(request)
         query, selected_name = str(form.get("q", "")), str(form.get("persona", ""))
         selected_people = [
@@ -92,4 +88,7 @@ def build_routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
         ]
         return table_download_response(translate("chat.people.file"), "links.xlsx", headings, rows)
 
-    return [Route(PATH, show_landing_page), Route(PATH, create_links, methods=["POST"])]
+    return [
+        PageRoute(PATH, show_landing_page, Access.STAFF),
+        PageRoute(PATH, create_links, Access.OPERATORS, methods=["POST"]),
+    ]

@@ -38,6 +38,7 @@ from ops.web.rooms.pages.room_changes import correction_preview, corrections
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
 from ops.web.rooms.views.links import BOOKING_PATH, MEETING_PATH, SEARCH_PATH
+from ops.web.routes import Access
 from ops.web.server import NavigationEntry, WebApp
 from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
@@ -51,7 +52,6 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
     )
     uploads: Uploads[ImportJob] = Uploads()
     previews = CorrectionPreviews(config, follower)
-    booking_routes = booking.build_routes(config, follower, map_builder, commands)
     answer_results: answers.ResultStore = Uploads(answers.RESULTS_KEPT)
 
     @asynccontextmanager
@@ -77,7 +77,9 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *utilization.build_routes(follower, map_builder),
             *requests.build_routes(follower, map_builder),
             *new_request.build_routes(config, follower, map_builder, commands),
-            *booking_routes,
+            *booking.build_routes(config, follower, map_builder, commands),
+            *requester_schedule.build_routes(config, follower.history, map_builder),
+            *my_requests.build_routes(follower, commands),
             *request_page.build_routes(follower, map_builder),
             *offers.build_routes(follower, commands),
             *meeting_changes.build_routes(follower, map_builder, previews),
@@ -104,17 +106,12 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             NavigationEntry("/aulas", "layout.calendar"),
             NavigationEntry("/solicitudes", "request.title", other_paths=(MEETING_PATH,)),
             NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, "/importaciones")),
-            NavigationEntry(access.PATH, "access.title", is_visible_to=lambda person: person.operator is not None),
+            NavigationEntry(access.PATH, "access.title", is_visible_to=Access.OPERATORS.allows),
             NavigationEntry("/registro", "log.title"),
             NavigationEntry("/sistema", "system.title", is_visible_to=is_operator_or_auditor),
             NavigationEntry(
                 "/pedir", "layout.book", link=BOOKING_PATH, is_visible_to=may_request_rooms, is_button=True
             ),
-        ],
-        requester_routes=[
-            *requester_schedule.build_routes(config, follower.history, map_builder),
-            *booking_routes,
-            *my_requests.build_routes(follower, commands),
         ],
         requester_navigation=[
             NavigationEntry("/aulas", "layout.calendar"),

@@ -12,7 +12,6 @@ from urllib.parse import urlencode
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from ops.terminal import time_zone
@@ -28,6 +27,7 @@ from ops.web.rooms.pages.bookings.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.pages.tour import LIST_PATH, tour_links
 from ops.web.rooms.views.links import free_rooms_url
+from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
@@ -48,7 +48,7 @@ def build_routes(
     follower: LogFollower,
     map_builder: RoomMapBuilder,
     answer_results: ResultStore,
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes of the start page."""
     history, cache = follower.history, OverviewCache(follower.history, config)
 
@@ -117,7 +117,10 @@ def build_routes(
             raise HTTPException(404)
         return RedirectResponse(free_rooms_url(overview.term, day.day, hour, params.get("edificio")), 303)
 
-    return [Route(PATH, show_start_page), Route(f"{PATH}/libres", redirect_to_day_grid)]
+    return [
+        PageRoute(PATH, show_start_page, Access.STAFF),
+        PageRoute(f"{PATH}/libres", redirect_to_day_grid, Access.STAFF),
+    ]
 
 
 def _adjacent_week_dates(overview: Overview) -> list[list[date]]:

@@ -9,20 +9,20 @@ from typing import Final
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from ops.config.directory import tour_list_path
 from ops.web.actions.commands import CLOSE, operator_principal
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.views.downloads import attachment_response
 from ops.web.rooms.views.links import BOOKING_PATH, request_url, url_with_query
+from ops.web.routes import Access, PageRoute
 from ops.web.server import translations_for
 from projections.rooms.queries.overview import Overview
 
 LIST_PATH: Final = "/ejemplos/cambios.csv"
 
 
-def build_routes(directory: Path) -> Sequence[BaseRoute]:
+def build_routes(directory: Path) -> Sequence[PageRoute]:
     """Return the route of the tour's changed course list."""
 
     async def download_changed_list(request: Request) -> Response:
@@ -32,7 +32,7 @@ def build_routes(directory: Path) -> Sequence[BaseRoute]:
             raise HTTPException(404) from None
         return attachment_response(translations_for(request)("today.tour.file_name"), content, "text/csv")
 
-    return [Route(LIST_PATH, download_changed_list)]
+    return [PageRoute(LIST_PATH, download_changed_list, Access.STAFF)]
 
 
 def tour_links(directory: Path, person: SignedInUser | None, overview: Overview) -> dict[str, str]:

@@ -16,7 +16,6 @@ from starlette.datastructures import URL, FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error, normalize_nfc
 from nodes.config.cluster import HOST, ClusterConfig
@@ -27,13 +26,15 @@ from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS,
 from ops.text.translations import Translations
 from ops.web.actions.account_names import find_other_spellings, find_similar_account, is_account_name, is_same_person
 from ops.web.actions.commands import operator_principal
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
-from ops.web.sessions import LOCAL_ONLY, SIGN_IN, current_user
+from ops.web.sessions import LOCAL_ONLY, SIGN_IN, signed_in_user
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.people import known_people
 
@@ -51,7 +52,7 @@ class _NewLink(NamedTuple):
     code: str
 
 
-def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[PageRoute]:
     """Return the routes of the page."""
 
     def role_in_words(link: AccessGrant, translate: Translations) -> str:
@@ -68,7 +69,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         request: Request, status: int = 200, template: str = "rooms/access.html", **values: Any
     ) -> Response:
         person, people, translate = (
-            _require_user(request),
+            signed_in_user(request),
             get_site_context(request).sessions,
             translations_for(request),
         )
@@ -111,7 +112,6 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         return render_template(request, template, status, **defaults | values)
 
     def show_access_page(request: Request) -> Response:
-        _require_operator(request)
         if not (name := normalize_nfc(request.query_params.get("persona", ""))):
             return render_access_page(request)
         grants = get_site_context(request).sessions.grants.list_valid_grants()
@@ -123,7 +123,6 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         return render_access_page(request, 200, "rooms/access_person.html", **values)
 
     def create_or_revoke_links(request: Request, form: FormData) -> Response:
-        _require_operator(request)
         if "retira" in form:
             name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
             # The person's page shows what remains, including anything that they created while the form was open.
@@ -136,7 +135,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
 
     def create_link(request: Request, form: FormData) -> Response:
         person, people, translate = (
-            _require_user(request),
+            signed_in_user(request),
             get_site_context(request).sessions,
             translations_for(request),
         )
@@ -178,13 +177,13 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             return create_token(request, form)
         people = get_site_context(request).sessions
         named = tokens.find_tokens_by_name(people, str(form["revoca"]))
-        if named and not any(token in named for token in _manageable_grants(_require_user(request), people)):
+        if named and not any(token in named for token in _manageable_grants(signed_in_user(request), people)):
             raise HTTPException(403)
         return _revoke_selected_grants(request, lambda grant: grant in named)
 
     def create_token(request: Request, form: FormData) -> Response:
         person, people, translate = (
-            _require_user(request),
+            signed_in_user(request),
             get_site_context(request).sessions,
             translations_for(request),
         )
@@ -206,7 +205,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
             return show_errors(errors={"token": translate(error.key, **error.values)})
         except KeysError as error:
             raise HTTPException(403, str(error)) from None
-        people.record_in_audit_trail(person, "created an API token", token=name, principals=chosen)
+        PageAction(request, "created an API token", token=name, principals=chosen).record()
         return render_access_page(request, secret=token.secret)  # a redirect would put the token in a URL
 
     def show_tokens(request: Request) -> Response:
@@ -217,15 +216,15 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Bas
         return await run_in_threadpool(change, request, await read_form(request))
 
     return [
-        Route(PATH, show_access_page),
-        Route(PATH, handle_post, methods=["POST"]),
-        Route(TOKENS_PATH, show_tokens),
-        Route(TOKENS_PATH, handle_post, methods=["POST"]),
+        PageRoute(PATH, show_access_page, Access.OPERATORS),
+        PageRoute(PATH, handle_post, Access.OPERATORS, methods=["POST"]),
+        PageRoute(TOKENS_PATH, show_tokens, Access.STAFF),
+        PageRoute(TOKENS_PATH, handle_post, Access.STAFF, methods=["POST"]),
     ]
 
 
 def _revoke_selected_grants(request: Request, is_selected: Callable[[AccessGrant], bool], **query: str) -> Response:
-    person, people = _require_user(request), get_site_context(request).sessions
+    person, people = signed_in_user(request), get_site_context(request).sessions
     is_shared = revoke_grants(people, person, list(filter(is_selected, _manageable_grants(person, people))))
     url = URL(request.scope["path"] if is_shared else f"{request.scope['path']}?{LOCAL_ONLY}")
     return RedirectResponse(url.include_query_params(**query), 303)
@@ -271,17 +270,6 @@ def _token_roles(person: SignedInUser, faculties: Mapping[int, str], translate: 
 def _token_role_in_words(token: AccessGrant, roles: Mapping[str, str], translate: Translations) -> str:
     names = sorted(map(str, token.principals))
     return roles.get(" ".join(names)) or ", ".join(names) or translate("tokens.keys_revoked")
-
-
-def _require_user(request: Request) -> SignedInUser:
-    person = current_user(request)
-    assert person is not None, "this page requires a session"
-    return person
-
-
-def _require_operator(request: Request) -> None:
-    if operator_principal(current_user(request)) is None:
-        raise HTTPException(403)
 
 
 def _principals_for_role(role: str, faculty: str, creator: SignedInUser, people: UserSessions) -> Sequence[Principal]:

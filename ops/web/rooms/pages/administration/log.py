@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
@@ -30,6 +29,7 @@ from ops.web.rooms.pages.administration.log_filters import LogFilters
 from ops.web.rooms.views.downloads import table_download_response
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import KINDS, event_in_words
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
@@ -95,7 +95,7 @@ class RoomsAtEvent(NamedTuple):
     has_moves: bool = False
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[PageRoute]:
     """Return the routes of the log page."""
 
     async def show_log_page(request: Request) -> Response:
@@ -146,9 +146,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         return RedirectResponse(PATH, 303)
 
     return [
-        Route(PATH, show_log_page),
-        Route(f"{PATH}.{XLSX}", download_moves),
-        Route(f"{PATH}/comprobar", start_verification, methods=["POST"]),
+        PageRoute(PATH, show_log_page, Access.STAFF),
+        PageRoute(f"{PATH}.{XLSX}", download_moves, Access.STAFF),
+        PageRoute(f"{PATH}/comprobar", start_verification, Access.STAFF, methods=["POST"]),
     ]
 
 

@@ -7,28 +7,27 @@ from functools import partial
 from typing import Final
 from uuid import uuid4
 
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import OpenRequest, Res
-from ops.web.actions.commands import CommandSender, operator_principal
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.rooms.pages.administration import term_dates
 from ops.web.rooms.views.links import RULES_PATH, url_with_query
 from ops.web.rooms.views.localization import refusal_in_words
-from ops.web.server import get_site_context, render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, translations_for
 from projections.rooms.domain.term_rules import OPERATORS
 from projections.rooms.history.store import RequestHistory
 
 PATH: Final = "/periodos/nuevo"
 
 
-def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[PageRoute]:
     def render_form(request: Request, name: str = "", error: str = "", *, copies_rules: bool = True) -> Response:
         source = next((term for term in reversed(history.terms.values()) if not term.catalog.is_sample), None)
         return render_template(
@@ -43,15 +42,10 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Bas
         )
 
     async def show_form(request: Request) -> Response:
-        if operator_principal(current_user(request)) is None:
-            raise HTTPException(403)
         return render_form(request)
 
     async def open_term(request: Request) -> Response:
-        form, person, translate = await read_form(request), current_user(request), translations_for(request)
-        operator = operator_principal(person)
-        if operator is None or person is None:
-            raise HTTPException(403)
+        form, translate = await read_form(request), translations_for(request)
         name, source = clean_text(str(form.get("periodo", ""))), str(form.get("origen", ""))
         show_error = partial(render_form, request, name, copies_rules="reglas" in form)
         if find_name_error(name):
@@ -62,19 +56,21 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Bas
         if source not in history.terms:
             return RedirectResponse(url_with_query("/periodos", query) + "#import-rooms", 303)
 
-        record = partial(get_site_context(request).sessions.record_in_audit_trail, person, term=name)
         rooms = tuple(history.terms[source].catalog.current_rooms)
         command = OpenRequest(str(uuid4()), name, rooms, keeps_allocations=True)
-        reply = await sender.send_admin_command(operator, command, partial(record, "gave a term its rooms"), person)
+        reply = await PageAction(request, "gave a term its rooms", term=name).send(sender, command)
         if reply is None or isinstance(reply, Res):
             return show_error(translate("terms.unknown") if reply is None else refusal_in_words(reply, translate))
 
         if "reglas" in form and (rules := history.rules(source)):
             # Nobody else should take rooms before the timetable has them.
             copy = RulesRequest(str(uuid4()), name, **rules._replace(open_to=OPERATORS)._asdict())
-            reply = await sender.send_admin_command(operator, copy, partial(record, "set term rules"), person)
+            reply = await PageAction(request, "set term rules", term=name).send(sender, copy)
             if reply is None or isinstance(reply, Res):  # the form for rules proposes the same ones
                 return RedirectResponse(url_with_query(RULES_PATH, query), 303)
         return RedirectResponse(url_with_query(term_dates.PATH, query), 303)
 
-    return [Route(PATH, show_form), Route(PATH, open_term, methods=["POST"])]
+    return [
+        PageRoute(PATH, show_form, Access.OPERATORS),
+        PageRoute(PATH, open_term, Access.OPERATORS, methods=["POST"]),
+    ]

@@ -10,7 +10,6 @@ from typing import Any, Final, NamedTuple
 from markupsafe import Markup
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from ops.cluster.diagnosis.verdict import diagnose
 from ops.cluster.status_polling import in_sync_server_names, process_label
@@ -18,6 +17,7 @@ from ops.text.translations import Translations, format_date_and_time
 from ops.web.actions.commands import operator_principal
 from ops.web.live.cluster_status import ClusterStatus, ClusterStatusCache
 from ops.web.live.log_follower import LogFollower
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.history.store import RequestHistory
@@ -43,7 +43,7 @@ PERCENTILES: Final = {"median": 50, "p95": 95, "p99": 99, "slowest": 100}
 FAILOVERS_SHOWN: Final = 10
 
 
-def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[PageRoute]:
     """Return the route of the system page."""
 
     async def show_system_page(request: Request) -> Response:
@@ -60,7 +60,7 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
             is_operator=operator_principal(current_user(request)) is not None,
         )
 
-    return [Route("/sistema", show_system_page)]
+    return [PageRoute("/sistema", show_system_page, Access.STAFF)]
 
 
 def _cluster_headline(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from typing import Final
 from urllib.parse import urlencode
 from uuid import uuid4
@@ -12,7 +11,6 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text
 from nodes.rooms.wire.schema import DatesRequest, Res
@@ -20,13 +18,14 @@ from ops.text.dates import date_range_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
-from ops.web.actions.commands import CommandSender, operator_principal
-from ops.web.authentication import UserSessions
+from ops.web.actions.commands import CommandSender
+from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.rooms.views.links import BOOKING_PATH, url_with_query
 from ops.web.rooms.views.localization import blocking_request
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
@@ -41,13 +40,13 @@ from projections.rooms.queries.effects import effects_of_event
 PATH: Final = "/periodos/fechas"
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[PageRoute]:
     """Return the routes of the page that edits a term's dates."""
 
     async def show_dates_form(
         request: Request, error: str | None = None, form_values: FormData | None = None, blocking: int | None = None
     ) -> Response:
-        term, translate = require_editable_term(request, map_builder), translations_for(request)
+        term, translate = require_term(request, map_builder), translations_for(request)
         calendar = map_builder.calendar(term)
         breaks = [
             (term_break, date_range_in_words(term_break.first, term_break.last, translate))
@@ -74,23 +73,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         )
 
     async def save_dates(request: Request) -> Response:
-        term, form, translate, person = (
-            require_editable_term(request, map_builder),
-            await read_form(request),
-            translations_for(request),
-            current_user(request),
-        )
-        operator = operator_principal(person)
-        assert person is not None and operator is not None, "checked by term_in"
+        term = require_term(request, map_builder)
+        form, translate = await read_form(request), translations_for(request)
         change = _dates_request_from_form(term, form)
         try:  # The servers check this too, but explain it only in English.
             changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
         except InvalidDates as error:
             return await show_dates_form(request, _describe_date_error(error, translate), form)
-        sessions: UserSessions = request.state.sessions
-        answer = await sender.send_admin_command(
-            operator, change, partial(sessions.record_in_audit_trail, person, "set term dates", term=term), person
-        )
+        answer = await PageAction(request, "set term dates", term=term).send(sender, change)
         if answer is None:
             return await show_dates_form(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
@@ -102,13 +92,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         event = {"evento": answer.receipt.seq} if answer.receipt else {}
         return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
 
-    return [Route(PATH, show_dates_form), Route(PATH, save_dates, methods=["POST"])]
+    return [
+        PageRoute(PATH, show_dates_form, Access.OPERATORS),
+        PageRoute(PATH, save_dates, Access.OPERATORS, methods=["POST"]),
+    ]
 
 
-def require_editable_term(request: Request, map_builder: RoomMapBuilder) -> str:
-    """Return the term in the query string. Raises HTTPException unless it exists and the user is an operator."""
-    if operator_principal(current_user(request)) is None:
-        raise HTTPException(403)
+def require_term(request: Request, map_builder: RoomMapBuilder) -> str:
+    """Return the term in the query string. Raises a 404 unless it exists."""
     term = request.query_params.get("periodo", map_builder.default_term)
     if term not in map_builder.terms():
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import partial
 from typing import Any, Final
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text
 from nodes.imports.tables.cells import split_labels
@@ -19,15 +17,15 @@ from nodes.rooms.wire.schema import Res
 from ops.services.term_rules import format_opening_hours, parse_opening_hours
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
-from ops.web.authentication import UserSessions
+from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.first_steps import has_courses
-from ops.web.rooms.pages.administration.term_dates import require_editable_term
+from ops.web.rooms.pages.administration.term_dates import require_term
 from ops.web.rooms.views.links import RULES_PATH, url_with_query
 from ops.web.rooms.views.localization import refusal_in_words
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.term_rules import (
@@ -47,7 +45,7 @@ _NUMBERS: Final = {"notice_hours": NOTICE_HOURS, "answer_days": ANSWER_DAYS, "pe
 _ROOM_LISTS: Final = ("request_rooms", "without_approval")
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[PageRoute]:
     history = follower.history
 
     def render_form(request: Request, term: str, values: Mapping[str, str], errors: Mapping[str, str]) -> Response:
@@ -65,33 +63,28 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         )
 
     async def show_form(request: Request) -> Response:
-        term = require_editable_term(request, map_builder)
+        term = require_term(request, map_builder)
         rules = history.rules(term) or _propose_rules(history, term)
         return render_form(request, term, _form_values(rules, translations_for(request)), {})
 
     async def save_rules(request: Request) -> Response:
-        term, form, person = (
-            require_editable_term(request, map_builder),
-            await read_form(request),
-            current_user(request),
-        )
-        assert person is not None and person.operator is not None, "checked by require_editable_term"
-        translate = translations_for(request)
+        term = require_term(request, map_builder)
+        form, translate = await read_form(request), translations_for(request)
         values = {name: clean_text(str(form.get(name, ""))) for name in TermRules._fields}
         fields, errors = _parse_form(values, map_builder.catalog(term), translate)
         if errors:
             return render_form(request, term, values, errors)
-        sessions: UserSessions = request.state.sessions
-        note = partial(sessions.record_in_audit_trail, person, "set term rules", term=term)
-        reply = await sender.send_admin_command(
-            person.operator, RulesRequest(str(uuid4()), term, **fields), note, person
-        )
+        command = RulesRequest(str(uuid4()), term, **fields)
+        reply = await PageAction(request, "set term rules", term=term).send(sender, command)
         if reply is None or isinstance(reply, Res):
             problem = translate("terms.unknown") if reply is None else refusal_in_words(reply, translate)
             return render_form(request, term, values, {"form": problem})
         return RedirectResponse(url_with_query(RULES_PATH, {"periodo": term, "hecho": "1"}), 303)
 
-    return [Route(RULES_PATH, show_form), Route(RULES_PATH, save_rules, methods=["POST"])]
+    return [
+        PageRoute(RULES_PATH, show_form, Access.OPERATORS),
+        PageRoute(RULES_PATH, save_rules, Access.OPERATORS, methods=["POST"]),
+    ]
 
 
 def _propose_rules(history: RequestHistory, term: str) -> TermRules:

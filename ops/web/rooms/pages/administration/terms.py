@@ -12,7 +12,6 @@ from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.imports.files.diagnostics import InvalidImportFile
@@ -24,9 +23,9 @@ from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
 from ops.web.actions.commands import CHANGED, CommandSender, operator_principal, parse_displayed_seq
 from ops.web.actions.import_archive import FileStore
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import may_request_rooms
 from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
-from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
@@ -39,6 +38,7 @@ from ops.web.rooms.views.localization import (
     sheet_names_from_form,
     translate_column_mapping,
 )
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
@@ -81,7 +81,7 @@ def build_routes(
     sender: CommandSender,
     faculties: Callable[[], Mapping[int, str]],
     store: FileStore,
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes of the term pages. `faculties` returns the current faculty names by id."""
     uploads: Uploads[CatalogUpload] = Uploads()
     chooser = ColumnChooser(ROOM_FILES)
@@ -111,8 +111,6 @@ def build_routes(
 
     async def upload_room_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
-        if operator_principal(current_user(request)) is None:
-            raise HTTPException(403)
         form, translate = await read_form(request, accepts_file=True), translations_for(request)
         term, file = clean_text(str(form.get("periodo", ""))), await chooser.read_uploaded_file(request, form)
         show_again = partial(
@@ -160,12 +158,9 @@ def build_routes(
         )
 
     async def apply_room_list(request: Request) -> Response:
-        form, upload, person = await read_form(request), uploads.get(request.path_params["key"]), current_user(request)
-        operator = operator_principal(person)
+        form, upload = await read_form(request), uploads.get(request.path_params["key"])
         if upload is None or upload.room_import.catalog is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
-        if operator is None or person is None:
-            raise HTTPException(403)
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
         renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
         losing = partial(
@@ -176,9 +171,7 @@ def build_routes(
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         rooms = tuple(upload.room_import.catalog.current_rooms)
         command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
-        sessions: UserSessions = request.state.sessions
-        note = partial(sessions.record_in_audit_trail, person, "gave a term its rooms", term=command.term)
-        answer = await sender.send_admin_command(operator, command, note, person)
+        answer = await PageAction(request, "gave a term its rooms", term=command.term).send(sender, command)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(request.url.path, answer, translations_for(request))
         return RedirectResponse(day_url(upload.term, None), 303)
@@ -198,48 +191,40 @@ def build_routes(
         )
 
     async def close_term(request: Request) -> Response:
-        form, person = await read_form(request), current_user(request)
+        form = await read_form(request)
         name, typed_name = str(form.get("periodo", "")), clean_text(str(form.get("nombre", "")))
-        operator = operator_principal(person)
-        if operator is None or person is None:
-            raise HTTPException(403)
         url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
         if typed_name != name:
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)
-        sessions: UserSessions = request.state.sessions
         command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
-        answer = await sender.send_admin_command(
-            operator, command, partial(sessions.record_in_audit_trail, person, "closed a term", term=name), person
-        )
+        answer = await PageAction(request, "closed a term", term=name).send(sender, command)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(str(url), answer, translations_for(request))
         return RedirectResponse(PATH, 303)
 
     async def set_current_term(request: Request) -> Response:
-        form, person = await read_form(request), current_user(request)
-        name, operator = str(form.get("periodo", "")), operator_principal(person)
-        if operator is None or person is None:
-            raise HTTPException(403)
+        form = await read_form(request)
+        name = str(form.get("periodo", ""))
         if name not in map_builder.terms():
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
-        note = partial(request.state.sessions.record_in_audit_trail, person, "chose the current term", term=name)
-        answer = await sender.send_admin_command(
-            operator, DirectoryRequest(str(uuid4()), CurrentTermChosen(name)), note, person
-        )
+        command = DirectoryRequest(str(uuid4()), CurrentTermChosen(name))
+        answer = await PageAction(request, "chose the current term", term=name).send(sender, command)
         if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
             return redirect_with_refusal(PATH, answer, translations_for(request))
         return RedirectResponse(PATH, 303)
 
     return [
-        Route(PATH, show_terms_page),
-        Route(f"{PATH}/actual", set_current_term, methods=["POST"]),
-        Route(f"{PATH}/lista", show_terms_page),  # reached by a login or language switch on the upload error page
-        Route(f"{PATH}/lista", upload_room_list, methods=["POST"]),
-        Route(PATH + "/lista/{key}", preview_room_list),
-        Route(PATH + "/lista/{key}", apply_room_list, methods=["POST"]),
+        PageRoute(PATH, show_terms_page, Access.STAFF),
+        PageRoute(f"{PATH}/actual", set_current_term, Access.OPERATORS, methods=["POST"]),
+        PageRoute(
+            f"{PATH}/lista", show_terms_page, Access.STAFF
+        ),  # reached by a login or language switch on the upload error page
+        PageRoute(f"{PATH}/lista", upload_room_list, Access.OPERATORS, methods=["POST"]),
+        PageRoute(PATH + "/lista/{key}", preview_room_list, Access.STAFF),
+        PageRoute(PATH + "/lista/{key}", apply_room_list, Access.OPERATORS, methods=["POST"]),
         chooser.build_route(),
-        Route(f"{PATH}/cerrar", show_close_term_form),
-        Route(f"{PATH}/cerrar", close_term, methods=["POST"]),
+        PageRoute(f"{PATH}/cerrar", show_close_term_form, Access.STAFF),
+        PageRoute(f"{PATH}/cerrar", close_term, Access.OPERATORS, methods=["POST"]),
     ]
 
 

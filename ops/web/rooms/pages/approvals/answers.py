@@ -9,7 +9,6 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
@@ -18,9 +17,9 @@ from ops.services.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.actions.answers import ANSWERS_MAX, answer_requests
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import principal_for_faculty
 from ops.web.actions.uploads import Uploads
-from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.pending_decisions import user_faculty_ids
@@ -28,8 +27,9 @@ from ops.web.rooms.views.links import request_url, url_with_query
 from ops.web.rooms.views.own_bookings import summarize_request
 from ops.web.rooms.views.paging import select_page
 from ops.web.rooms.views.room_choice import suitable_rooms
+from ops.web.routes import Access, PageRoute
 from ops.web.server import translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import DECLINED
@@ -54,7 +54,7 @@ class ResultLine(NamedTuple):
 ResultStore: TypeAlias = Uploads[Sequence[ResultLine]]
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultStore) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultStore) -> Sequence[PageRoute]:
     """Return the route that takes answers. The start page shows what it puts in `results`."""
 
     def require_request(number: str) -> Booking:
@@ -65,8 +65,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
         return booking
 
     async def take_answers(request: Request) -> Response:
-        form, person, translate = await read_form(request), current_user(request), translations_for(request)
-        assert person is not None, "this page requires a session"
+        form, person, translate = await read_form(request), signed_in_user(request), translations_for(request)
         numbers = list(dict.fromkeys(map(str, form.getlist("solicitud"))))
         if len(numbers) > ANSWERS_MAX or form.get("respuesta") not in ("si", "no"):
             raise HTTPException(400)
@@ -84,9 +83,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
             except InvalidAnswer as error:
                 form_url = request_url(booking.number) if len(bookings) == 1 else "/hoy"
                 return _redirect_unchanged(form_url, translate(f"approvals.invalid.{error.code}", room=room))
-        sessions: UserSessions = request.state.sessions
         transactions = [booking.transaction_id for booking in bookings]
-        sessions.record_in_audit_trail(person, "answered requests", transactions=transactions, accept=approve)
+        PageAction(request, "answered requests", transactions=transactions, accept=approve).record()
         answers = await answer_requests(config, follower, person, planned)
         lines = [
             _describe_result(booking.at(follower.history.seq), answer, translate)
@@ -94,7 +92,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
         ]
         return RedirectResponse(url_with_query("/hoy", {"resultado": results.store(lines)}), 303)
 
-    return [Route(PATH, take_answers, methods=["POST"])]
+    return [PageRoute(PATH, take_answers, Access.FACULTIES, methods=["POST"])]
 
 
 def pending_requests_context(request: Request, history: RequestHistory, results: ResultStore) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from uuid import uuid4
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
@@ -19,7 +18,7 @@ from ops.services.correction_scope import CorrectionScope
 from ops.services.server_requests import command_to_request
 from ops.text.dates import meeting_in_words
 from ops.web.actions.commands import CommandSender
-from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
@@ -29,8 +28,9 @@ from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.rooms.views.own_bookings import state_key, summarize_request, timeline_entries
 from ops.web.rooms.views.paging import select_page
 from ops.web.rooms.views.selected_meeting import has_ended
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import signed_in_user
 from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED, Answer, CorrectPlacements, Release
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import Occurrence
@@ -42,19 +42,19 @@ ALL_MEETINGS: Final = "todas"
 """The value of the field `sesion` that cancels every future meeting."""
 
 
-def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
     history = follower.history
 
     def require_own_booking(request: Request) -> Booking:
         """Return the booking in the URL. Someone else's gets the same 404 as one that does not exist."""
         number = request.path_params["number"]
-        for booking in history.bookings_of_owner(_requester(request).owner):
+        for booking in history.bookings_of_owner(signed_in_user(request).owner):
             if booking.number == number:
                 return booking
         raise HTTPException(404, translations_for(request)("request.none_such", number=str(number)))
 
     async def list_bookings(request: Request) -> Response:
-        bookings = history.bookings_of_owner(_requester(request).owner)
+        bookings = history.bookings_of_owner(signed_in_user(request).owner)
         bookings.sort(key=lambda booking: (not booking.is_pending_request, -booking.number))
         page = select_page(bookings, request.query_params.get("pagina", ""), PAGE_ROWS)
         return render_template(request, "rooms/my_requests.html", page=page, **_template_functions(request, history))
@@ -66,47 +66,38 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         return render_template(request, "rooms/my_request.html", 200, **values, **_template_functions(request, history))
 
     async def withdraw_request(request: Request) -> Response:
-        form, booking, person = await read_form(request), require_own_booking(request), _requester(request)
-        sessions: UserSessions = request.state.sessions
-        note = partial(sessions.record_in_audit_trail, person, "withdrew a request", transaction=booking.transaction_id)
+        form, booking = await read_form(request), require_own_booking(request)
+        action = PageAction(request, "withdrew a request", transaction=booking.transaction_id)
         answer = Answer(booking.transaction_id, booking.faculty_id, accept=False)
-        reply, url = await sender.decide(booking.faculty_id, answer, note, person), request_url(booking.number)
+        reply, url = await action.hold_or_answer(sender, answer), request_url(booking.number)
         assert reply is None or isinstance(reply, Res), "an answer ends a proposal"
         if reply is None or reply.status not in (ACCEPTED, CANCELED):
             return redirect_with_refusal(url, reply, translations_for(request))
-        await follower.wait_for_seq(reply.receipt.seq if reply.receipt else 0)
         if reply.status == ACCEPTED:
             return RedirectResponse(f"{url}?rechazo=ALREADY_APPROVED", 303)
         return RedirectResponse(_filled_form_url(booking) if "editar" in form else url, 303)
 
     async def cancel_meetings(request: Request) -> Response:
-        form, booking, person = await read_form(request), require_own_booking(request), _requester(request)
+        form, booking = await read_form(request), require_own_booking(request)
         translate, url = translations_for(request), request_url(booking.number)
         actor, reason = str(principals.faculty(booking.faculty_id)), translate("my_requests.cancel_reason")
         base = CorrectPlacements(str(form.get("id") or uuid4()), booking.term.name, actor, reason)
         command = _build_cancellation(booking, base, str(form.get("sesion", "")))
         if command is None:
             return RedirectResponse(f"{url}?rechazo=NO_FUTURE_MEETING", 303)
-        sessions: UserSessions = request.state.sessions
-        note = partial(sessions.record_in_audit_trail, person, "cancelled meetings", transaction=booking.transaction_id)
-        reply = await sender.send_admin_command(principals.REQUESTER, command_to_request(command), note, person)
+        action = PageAction(request, "cancelled meetings", transaction=booking.transaction_id)
+        reply = await action.send(sender, command_to_request(command), principals.REQUESTER)
         if isinstance(reply, TermChangeReply) or (isinstance(reply, Res) and reply.code == RELEASED):
             return RedirectResponse(url, 303)
         assert reply is None or isinstance(reply, Res), "only a CIE is answered with CER"
         return redirect_with_refusal(url, reply, translate)
 
     return [
-        Route(PATH, list_bookings),
-        Route(PATH + "/{number:int}", show_booking),
-        Route(PATH + "/{number:int}/retirar", withdraw_request, methods=["POST"]),
-        Route(PATH + "/{number:int}/cancelar", cancel_meetings, methods=["POST"]),
+        PageRoute(PATH, list_bookings, Access.REQUESTERS),
+        PageRoute(PATH + "/{number:int}", show_booking, Access.REQUESTERS),
+        PageRoute(PATH + "/{number:int}/retirar", withdraw_request, Access.REQUESTERS, methods=["POST"]),
+        PageRoute(PATH + "/{number:int}/cancelar", cancel_meetings, Access.REQUESTERS, methods=["POST"]),
     ]
-
-
-def _requester(request: Request) -> SignedInUser:
-    person = current_user(request)
-    assert person is not None and person.is_requester, "only requesters get these routes"
-    return person
 
 
 def _template_functions(request: Request, history: RequestHistory) -> dict[str, Any]:

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
@@ -15,16 +14,17 @@ from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
 from ops.web.rooms.pages.schedules.public_timetable import ScheduleView
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.rooms.views.links import SEARCH_PATH
+from ops.web.routes import Access, PageRoute
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 
 
-def build_routes(config: ClusterConfig, history: RequestHistory, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
-    def build_route(path: str, view: ScheduleView) -> Route:
+def build_routes(config: ClusterConfig, history: RequestHistory, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
+    def build_route(path: str, view: ScheduleView) -> PageRoute:
         async def serve_view(request: Request) -> Response:
             return view(request, history, map_builder, signed_in_audience(request, config))
 
-        return Route(path, serve_view)
+        return PageRoute(path, serve_view, Access.REQUESTERS)
 
     return [
         build_route("/aulas", render_day_page),

@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import partial
 from typing import Final
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.terminal.time_zone import now, today
 from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
-from ops.web.authentication import UserSessions
+from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import term_dates
@@ -28,8 +26,9 @@ from ops.web.rooms.views.booking_limits import BookingLimits
 from ops.web.rooms.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user, is_requester
+from ops.web.sessions import current_user, is_requester, signed_in_user
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, NOT_FREE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
@@ -47,7 +46,7 @@ _SHOWN_WITH_ROOMS: Final = {"aula", "reglas"}
 
 def build_routes(
     config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes of the booking form. Every POST redirects, so reloading or going back sends nothing."""
     history = follower.history
 
@@ -68,9 +67,7 @@ def build_routes(
         return candidates[0]
 
     def limits_for(request: Request, term: str) -> BookingLimits:
-        person = current_user(request)
-        assert person is not None, "this page requires a session"
-        return BookingLimits(history.rules(term), person.role, now())
+        return BookingLimits(history.rules(term), signed_in_user(request).role, now())
 
     def takes_requests(request: Request, term: str) -> bool:
         calendar = map_builder.calendar(term)
@@ -164,12 +161,9 @@ def build_routes(
         )
 
     async def submit_booking(request: Request) -> Response:
-        values, person, translate = (
-            _read_form_values(await read_form(request)),
-            current_user(request),
-            translations_for(request),
-        )
-        if person is None or values["facultad"] not in map(str, faculties_for(request)):
+        values = _read_form_values(await read_form(request))
+        person, translate = signed_in_user(request), translations_for(request)
+        if values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
         faculty_id, term = int(values["facultad"]), select_term(request, values)
         if map_builder.calendar(term) is None or not values["id"]:
@@ -181,14 +175,11 @@ def build_routes(
             # On a phone, the rooms and their problem are below the other fields.
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
             return RedirectResponse(url_with_query(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
-        sessions: UserSessions = request.state.sessions
-        note = partial(
-            sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
-        )
+        action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         if person.is_requester:
-            response = await sender.decide(faculty_id, booking.room_request(config, term), note, person)
+            response = await action.hold_or_answer(sender, booking.room_request(config, term))
         else:
-            response = await sender.send_room_request(faculty_id, booking.request(term), note, person)
+            response = await action.book(sender, faculty_id, booking.request(term))
         if response is None or (isinstance(response, Res) and response.status == UNKNOWN):
             return _redirect(WAITING, values)
         if isinstance(response, Res) and response.status != ACCEPTED:
@@ -210,9 +201,9 @@ def build_routes(
         )
 
     return [
-        Route(BOOKING_PATH, show_form),
-        Route(BOOKING_PATH, submit_booking, methods=["POST"]),
-        Route(WAITING, show_waiting_page),
+        PageRoute(BOOKING_PATH, show_form, Access.SIGNED_IN),
+        PageRoute(BOOKING_PATH, submit_booking, Access.SIGNED_IN, methods=["POST"]),
+        PageRoute(WAITING, show_waiting_page, Access.SIGNED_IN),
     ]
 
 

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from urllib.parse import urlencode
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
@@ -18,12 +16,14 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.text.dates import meetings_in_words
 from ops.web.actions.commands import CommandSender
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import may_dismiss, principal_for_faculty
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
-from ops.web.server import get_site_context, render_template, translations_for
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.queries.pending_decisions import NO_ROOM
@@ -31,7 +31,7 @@ from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 
 
-def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
     """Return the routes of the form. With `?volver=hoy`, it returns to the start page instead of the request's."""
 
     def authorize(request: Request) -> tuple[RequestLifecycle, Principal]:
@@ -63,7 +63,6 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 
     async def dismiss_denial(request: Request) -> Response:
         (lifecycle, actor), person, translate = authorize(request), current_user(request), translations_for(request)
-        assert person is not None, "this route requires a session"
         if not may_dismiss(person, follower.history, lifecycle):  # such as a form that is sent twice
             return RedirectResponse(f"/solicitudes/{lifecycle.number}", 303)
         typed_reason = clean_text(str((await read_form(request)).get("motivo", "")))
@@ -72,14 +71,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             return render_form(request, lifecycle, reason[:500], translate("dismiss.bad_reason"))
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), reason, dismisses=(key,))
-        note = partial(
-            get_site_context(request).sessions.record_in_audit_trail,
-            person,
-            "dismissed a request",
-            transaction=key[1],
-            reason=reason,
-        )
-        answer = await sender.send_admin_command(actor, correction_request(command), note, person)
+        action = PageAction(request, "dismissed a request", transaction=key[1], reason=reason)
+        answer = await action.send(sender, correction_request(command), actor)
         if isinstance(answer, TermChangeReply):
             return RedirectResponse(_return_url(request, lifecycle), 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
@@ -87,7 +80,10 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         return redirect_with_refusal(request.url.path + query, answer, translate)
 
     path = "/solicitudes/{number:int}/descartar"
-    return [Route(path, show_form), Route(path, dismiss_denial, methods=["POST"])]
+    return [
+        PageRoute(path, show_form, Access.FACULTIES),
+        PageRoute(path, dismiss_denial, Access.FACULTIES, methods=["POST"]),
+    ]
 
 
 def _return_url(request: Request, lifecycle: RequestLifecycle) -> str:

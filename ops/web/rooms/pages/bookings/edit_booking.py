@@ -9,7 +9,6 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
 from nodes.imports.tables.cells import split_labels
@@ -35,6 +34,7 @@ from ops.web.rooms.views.selected_meeting import (
     require_lifecycle_from_url,
     selected_meeting,
 )
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
@@ -52,7 +52,7 @@ _USUAL_DETAILS: Final = {TITLE: "title", "docente": "instructor", "contacto": "c
 _VALUE_CHARS_MAX: Final = 3_000
 
 
-def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRoute]:
+def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[PageRoute]:
     """Return the routes of the form. A GET with values leads straight to the preview, for links that give advice."""
     history = follower.history
 
@@ -120,7 +120,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Ba
         return render_form({}, refusal_in_words(result, translate), blocking_request(result))
 
     return [
-        Route(f"/solicitudes/{{number:int}}/{name}", edit_booking, methods=["GET", "POST"])
+        PageRoute(f"/solicitudes/{{number:int}}/{name}", edit_booking, Access.FACULTIES, methods=["GET", "POST"])
         for name in ("cambiar", "horas")
     ]
 

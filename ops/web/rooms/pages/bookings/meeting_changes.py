@@ -10,7 +10,6 @@ from starlette.datastructures import QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.rooms.wire.schema import Res
 from ops.services.booking_editor import SelectedMeetings
@@ -38,6 +37,7 @@ from ops.web.rooms.views.selected_meeting import (
     require_lifecycle_from_url,
     selected_meeting,
 )
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CorrectPlacements
@@ -74,7 +74,7 @@ _ERROR_FIELDS: Final = {"in_break": "dia", "no_weekday": "dias"}
 
 def build_routes(
     follower: LogFollower, map_builder: RoomMapBuilder, previews: CorrectionPreviews
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes that prepare a change. They change nothing: the preview's page confirms it."""
 
     def require_changeable_meeting(request: Request, *, restores: bool = False) -> SelectedMeeting:
@@ -85,7 +85,7 @@ def build_routes(
             raise HTTPException(403)
         return selected
 
-    def build_step_route(name: str, step: Step) -> Route:
+    def build_step_route(name: str, step: Step) -> PageRoute:
         async def handle_step(request: Request) -> Response:
             selected, params = require_changeable_meeting(request), request.query_params
             if name != "mover" and not selected.lifecycle.hours:
@@ -100,7 +100,7 @@ def build_routes(
             except InvalidCorrection as error:
                 return _redirect_with_error(request, selected, error)
 
-        return Route(f"{MEETING_PATH}/{name}", handle_step)
+        return PageRoute(f"{MEETING_PATH}/{name}", handle_step, Access.FACULTIES)
 
     async def redirect_to_preview(
         request: Request, selected: SelectedMeeting, kind: str, command: CorrectPlacements, result_url: str = ""
@@ -195,7 +195,7 @@ def build_routes(
         build_step_route("mover", move_meeting),
         build_step_route("horario", reschedule_meeting),
     )
-    return [*steps, Route(f"{MEETING_PATH}/restaurar", preview_restoration)]
+    return [*steps, PageRoute(f"{MEETING_PATH}/restaurar", preview_restoration, Access.FACULTIES)]
 
 
 def _error_sentence(error: InvalidCorrection, translate: Translations) -> str:

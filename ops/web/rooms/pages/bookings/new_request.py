@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import partial
 from hashlib import sha256
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -12,7 +11,6 @@ from uuid import uuid4
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
@@ -28,14 +26,16 @@ from ops.text.placements import closures_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender, wait_for_request_number
-from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.actions.page_action import PageAction
+from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings import requests
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.room_choice import suitable_rooms
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, free_rooms_headline
 from ops.web.views.time_input import TimeInput, parse_times_input
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
@@ -70,7 +70,7 @@ VALUE_CHARS_MAX: Final = 3_000
 
 def build_routes(
     config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, command_sender: CommandSender
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     def selected_term(values: Mapping[str, str]) -> str:
@@ -138,7 +138,7 @@ def build_routes(
         )
 
     async def submit_request(request: Request) -> Response:
-        values, person = _read_form_values(await read_form(request)), current_user(request)
+        values = _read_form_values(await read_form(request))
         time_input = parse_time_input(values, translations_for(request))
         if (
             any(_validate_form(values).values())
@@ -146,16 +146,10 @@ def build_routes(
             or _format_parsed_times(time_input) != values["entendido"]
         ):
             return _redirect(PATH, values | {"revisar": "1"})
-        principal = principals.Principal("program", f"{values['facultad']}/{principals.EVERY_PROGRAM}")
-        if person is None or not person.may_act_as(principal):
-            raise HTTPException(403)
-        faculty_id = int(values["facultad"])
+        faculty_id = _parse_faculty_id(values)
         program_request = request_from_form(values, time_input, values["periodo"] or None)
-        sessions: UserSessions = request.state.sessions
-        note = partial(
-            sessions.record_in_audit_trail, person, "asked for rooms", faculty=faculty_id, transaction=values["id"]
-        )
-        response = await command_sender.send_room_request(faculty_id, program_request, note, person)
+        action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
+        response = await action.book(command_sender, faculty_id, program_request)
         if response is None or response.status == UNKNOWN:
             return _redirect(WAITING, values)
         if response.status not in (ACCEPTED, DENIED, CANCELED):
@@ -176,7 +170,7 @@ def build_routes(
 
         This requires the faculty's key, and a program that has sent a request before and therefore has an id.
         """
-        values, person = _read_form_values(await read_form(request)), current_user(request)
+        values = _read_form_values(await read_form(request))
         time_input = parse_time_input(values, translations_for(request))
         if (
             any(_validate_form(values).values())
@@ -184,19 +178,16 @@ def build_routes(
             or _format_parsed_times(time_input) != values["entendido"]
         ):
             return _redirect(PATH, values | {"revisar": "1"})
-        faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.default_term
+        faculty_id, term = _parse_faculty_id(values), values["periodo"] or map_builder.default_term
         program_request = request_from_form(values, time_input, term)
         program_id = follower.history.find_program_id(faculty_id, program_request.program)
-        if person is None or not person.may_act_as(principals.faculty(faculty_id)):
+        if not signed_in_user(request).may_act_as(principals.faculty(faculty_id)):
             raise HTTPException(403)
         if program_id is None:
             return _redirect(PATH, values | {"rechazo": "NEW_PROGRAM"})
         reserve = build_hold_request(config, faculty_id, program_id, program_request)
-        sessions: UserSessions = request.state.sessions
-        note = partial(
-            sessions.record_in_audit_trail, person, "had rooms held", faculty=faculty_id, transaction=values["id"]
-        )
-        answer = await command_sender.decide(faculty_id, reserve, note, person)
+        action = PageAction(request, "had rooms held", faculty=faculty_id, transaction=values["id"])
+        answer = await action.hold_or_answer(command_sender, reserve)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
             refusal = {
                 "rechazo": answer.code or "",
@@ -215,11 +206,11 @@ def build_routes(
         )
 
     return [
-        Route(PATH, show_form),
-        Route(PATH, submit_request, methods=["POST"]),
-        Route(HOLD_PATH, hold_for_review, methods=["POST"]),
-        Route(WAITING, show_waiting_page),
-        Route(HOLD_WAITING, show_waiting_page),
+        PageRoute(PATH, show_form, Access.STAFF),
+        PageRoute(PATH, submit_request, Access.PROGRAMS, methods=["POST"]),
+        PageRoute(HOLD_PATH, hold_for_review, Access.FACULTIES, methods=["POST"]),
+        PageRoute(WAITING, show_waiting_page, Access.STAFF),
+        PageRoute(HOLD_WAITING, show_waiting_page, Access.STAFF),
     ]
 
 
@@ -262,6 +253,13 @@ def _redirect(path: str, values: Mapping[str, str | None]) -> Response:
 
 def _read_form_values(params: Mapping[str, Any]) -> dict[str, str]:
     return {name: str(params.get(name, "")).strip()[:VALUE_CHARS_MAX] for name in FIELDS}
+
+
+def _parse_faculty_id(values: Mapping[str, str]) -> int:
+    try:
+        return int(values["facultad"])
+    except ValueError:
+        raise HTTPException(403) from None
 
 
 def _validate_form(values: Mapping[str, str]) -> Mapping[str, str | None]:

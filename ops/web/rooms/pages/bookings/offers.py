@@ -8,14 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import date
-from functools import partial
 from typing import Final
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
@@ -29,6 +27,7 @@ from ops.text.meeting_times import hours_with_full_day_names
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender, principal_for_release, wait_for_request_number
+from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.booking_advice import (
@@ -40,8 +39,9 @@ from ops.web.rooms.views.booking_advice import (
 from ops.web.rooms.views.links import request_url, url_with_query
 from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
-from ops.web.server import get_site_context, render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import signed_in_user
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, CorrectPlacements, Release
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
@@ -59,16 +59,16 @@ SMALLER_ROOM: Final = "menor"
 """The value of `oferta` with which an operator chooses a room that has too few seats, in the field `aula`."""
 
 
-def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
     """Return the routes that preview, take and undo an offer."""
     history = follower.history
 
     async def preview_or_accept_offer(request: Request) -> Response:
-        is_posted, person = request.method == "POST", current_user(request)
+        is_posted, person = request.method == "POST", signed_in_user(request)
         form = await read_form(request) if is_posted else request.query_params
         values = {name: str(form.get(name, ""))[:200] for name in ("id", "oferta", "aula")}
         denied = require_lifecycle_from_url(request, follower)
-        if person is None or not person.may_act_as(principals.program(denied.faculty_id)):
+        if not person.may_act_as(principals.program(denied.faculty_id)):
             raise HTTPException(403)
         is_too_small = values["oferta"] == SMALLER_ROOM
         if is_too_small and person.operator is None:
@@ -82,15 +82,9 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             if remedy is None:
                 return _redirect_offer_gone(denied)
             new_request = _build_remedy_request(history, denied, remedy, transaction_id)
-            note = partial(
-                get_site_context(request).sessions.record_in_audit_trail,
-                person,
-                "asked for rooms",
-                faculty=denied.faculty_id,
-                transaction=transaction_id,
-            )
+            action = PageAction(request, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id)
             new_request = new_request._replace(over_capacity=is_too_small)
-            response = await sender.send_room_request(denied.faculty_id, new_request, note, person)
+            response = await action.book(sender, denied.faculty_id, new_request)
             if response is not None and response.status not in (ACCEPTED, DENIED, UNKNOWN):
                 return redirect_with_refusal(url, response, translations_for(request))
         number = await wait_for_request_number(follower, denied.faculty_id, transaction_id)
@@ -99,8 +93,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         return RedirectResponse(f"{request_url(number)}?reservada=1", 303)
 
     async def undo_offer(request: Request) -> Response:
-        lifecycle, person = require_lifecycle_from_url(request, follower), current_user(request)
-        if person is None or person.actor_for_faculty(lifecycle.faculty_id) is None:
+        lifecycle, person = require_lifecycle_from_url(request, follower), signed_in_user(request)
+        if person.actor_for_faculty(lifecycle.faculty_id) is None:
             raise HTTPException(403)
         url, translate = request_url(lifecycle.number), translations_for(request)
         actor = principal_for_release(person, lifecycle)
@@ -113,20 +107,18 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
         key = lifecycle.faculty_id, lifecycle.transaction_id
         release = build_release_command(base, key, booking_of(history, lifecycle.number), CorrectionScope.from_now())
         assert isinstance(release, Release), "only a part of a booking is released by a correction"
-        note = partial(
-            get_site_context(request).sessions.record_in_audit_trail, person, "undid a booking", transaction=key[1]
-        )
-        answer = await sender.send_admin_command(
-            actor, command_to_request(release._replace(is_undo=True)), note, person
-        )
+        action = PageAction(request, "undid a booking", transaction=key[1])
+        answer = await action.send(sender, command_to_request(release._replace(is_undo=True)), actor)
         assert answer is None or isinstance(answer, Res), "a LIB is answered with RES"
         if answer is None or answer.code != RELEASED:
             return redirect_with_refusal(url, answer, translate)
         return RedirectResponse(url_with_query("/hoy", {"periodo": lifecycle.term, "ver": NO_ROOM}), 303)
 
     return [
-        Route("/solicitudes/{number:int}/oferta", preview_or_accept_offer, methods=["GET", "POST"]),
-        Route("/solicitudes/{number:int}/deshacer", undo_offer, methods=["GET", "POST"]),
+        PageRoute(
+            "/solicitudes/{number:int}/oferta", preview_or_accept_offer, Access.PROGRAMS, methods=["GET", "POST"]
+        ),
+        PageRoute("/solicitudes/{number:int}/deshacer", undo_offer, Access.FACULTIES, methods=["GET", "POST"]),
     ]
 
 

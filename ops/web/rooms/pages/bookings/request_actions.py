@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from functools import partial
 from urllib.parse import quote, urlencode
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
-from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.services.booking_editor import build_release_command
 from ops.services.correction_scope import CorrectionScope
@@ -23,14 +20,15 @@ from ops.text.dates import requested_times_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender, principal_for_release
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads
-from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
 from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
@@ -40,7 +38,7 @@ from projections.rooms.history.store import CONFIRMED
 from projections.rooms.queries.effects import booking_of
 
 
-def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
     """Return the routes for answering proposals and releasing rooms."""
     selections: Uploads[Collection[str]] = Uploads()
 
@@ -75,7 +73,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             clean_text(str(form.get("motivo", ""))),
             {str(room) for room in form.getlist("aula")},
         )
-        if principal is None or person is None:
+        if principal is None:
             raise HTTPException(403)
         fields = {"motivo": reason[:500]} | ({"elegidas": selections.store(selected_rooms)} if selected_rooms else {})
         fields |= {WHOLE_TERM_FIELD: "1"} if form.get(WHOLE_TERM_FIELD) else {}
@@ -84,14 +82,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if not selected_rooms and len(lifecycle.rooms) > 1:
             return RedirectResponse(f"{url}&mal=aula", 303)
-        sessions: UserSessions = request.state.sessions
-        note = partial(
-            sessions.record_in_audit_trail,
-            person,
-            "released rooms",
-            transaction=lifecycle.transaction_id,
-            reason=reason,
-        )
+        action = PageAction(request, "released rooms", transaction=lifecycle.transaction_id, reason=reason)
         # The servers refuse a room that the request has left since.
         rooms = sorted(selected_rooms) if selected_rooms != set(lifecycle.rooms) else []
         base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
@@ -100,7 +91,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
             base, key, booking_of(follower.history, lifecycle.number), scope_from_form(form), rooms
         )
         retry_url = f"{url}&id={quote(base.transaction_id)}" if rooms else url
-        answer = await sender.send_admin_command(principal, command_to_request(command), note, person)
+        answer = await action.send(sender, command_to_request(command), principal)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
@@ -108,30 +99,17 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseR
 
     async def answer_proposal(request: Request) -> Response:
         """Accept or reject a proposal, then redirect to the request's page, which also shows any earlier answer."""
-        lifecycle, person = require_lifecycle_from_url(request, follower), current_user(request)
+        lifecycle = require_lifecycle_from_url(request, follower)
         accept = (await read_form(request)).get("respuesta") == "si"
-        if person is None or not person.may_act_as(principals.faculty(lifecycle.faculty_id)):
-            raise HTTPException(403)
-        sessions: UserSessions = request.state.sessions
-        note = partial(
-            sessions.record_in_audit_trail,
-            person,
-            "answered a proposal",
-            transaction=lifecycle.transaction_id,
-            accept=accept,
-        )
-        reply = await sender.decide(
-            lifecycle.faculty_id, Answer(lifecycle.transaction_id, lifecycle.faculty_id, accept), note, person
-        )
-        if isinstance(reply, Res) and reply.receipt is not None:
-            await follower.wait_for_seq(reply.receipt.seq)
+        action = PageAction(request, "answered a proposal", transaction=lifecycle.transaction_id, accept=accept)
+        await action.hold_or_answer(sender, Answer(lifecycle.transaction_id, lifecycle.faculty_id, accept))
         return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
 
     path = PATH + "/{number:int}/liberar"
     return [
-        Route(path, show_release_form),
-        Route(path, release_rooms, methods=["POST"]),
-        Route(PATH + "/{number:int}/respuesta", answer_proposal, methods=["POST"]),
+        PageRoute(path, show_release_form, Access.STAFF),
+        PageRoute(path, release_rooms, Access.FACULTIES, methods=["POST"]),
+        PageRoute(PATH + "/{number:int}/respuesta", answer_proposal, Access.FACULTIES, methods=["POST"]),
     ]
 
 

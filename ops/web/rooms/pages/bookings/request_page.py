@@ -9,7 +9,6 @@ from typing import Any, Final, NamedTuple
 
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
@@ -42,6 +41,7 @@ from ops.web.rooms.views.selected_meeting import (
     require_lifecycle_from_url,
     selected_meeting,
 )
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
@@ -78,7 +78,7 @@ class SequenceArrow(NamedTuple):
     ms: float | None = None
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of a booking's page."""
     history = follower.history
 
@@ -156,7 +156,10 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             "ask_again": prefilled_form_url(lifecycle) if may_ask_again else None,
         }
 
-    return [Route(PATH + "/{number:int}", show_request_page), Route(MEETING_PATH, show_request_page)]
+    return [
+        PageRoute(PATH + "/{number:int}", show_request_page, Access.STAFF),
+        PageRoute(MEETING_PATH, show_request_page, Access.STAFF),
+    ]
 
 
 def _seconds_left_to_answer(request: Request, lifecycle: RequestLifecycle) -> int | None:

@@ -9,7 +9,6 @@ from urllib.parse import urlencode
 
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
@@ -21,6 +20,7 @@ from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
@@ -45,7 +45,7 @@ class RequestListRow(NamedTuple):
     needs_decision: bool
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the route of the list."""
     requests, history = follower.requests, follower.history
 
@@ -92,7 +92,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             address=f"{PATH}?{urlencode({name: value for name, value in filters.items() if value} | {'antes': ''})}",
         )
 
-    return [Route(PATH, show_request_list)]
+    return [PageRoute(PATH, show_request_list, Access.STAFF)]
 
 
 def _is_number(text: str) -> bool:

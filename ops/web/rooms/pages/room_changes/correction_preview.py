@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import partial
 from typing import NamedTuple
 from urllib.parse import urlsplit
 from uuid import uuid4
@@ -16,7 +15,6 @@ from starlette.datastructures import FormData, QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
@@ -42,6 +40,7 @@ from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.actions.commands import REOPEN, CommandSender, principal_for_release
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import principal_for_undo
 from ops.web.actions.unconfirmed_corrections import (
     FIND_ROOM,
@@ -52,7 +51,6 @@ from ops.web.actions.unconfirmed_corrections import (
     CorrectionPreviews,
     PendingCorrection,
 )
-from ops.web.authentication import UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none
@@ -60,8 +58,9 @@ from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url, url_with_query
 from ops.web.rooms.views.localization import blocking_request, event_in_words, redirect_with_refusal, refusal_in_words
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import signed_in_user
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
@@ -88,21 +87,25 @@ class AffectedSectionRow(NamedTuple):
     changes: Sequence[str]
 
 
-def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[PageRoute]:
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
     def require_pending_correction(request: Request) -> PendingCorrection:
-        pending_correction, person = previews.pending_corrections.get(request.path_params["key"]), current_user(request)
+        pending_correction, person = (
+            previews.pending_corrections.get(request.path_params["key"]),
+            signed_in_user(request),
+        )
         if pending_correction is None:
             raise HTTPException(404, translations_for(request)("preview.expired"))
-        if person is None or not person.may_act_as(principal(pending_correction.command.actor)):
+        if not person.may_act_as(principal(pending_correction.command.actor)):
             raise HTTPException(403)
         return pending_correction
 
     async def show_preview(request: Request) -> Response:
         pending_correction, translate = require_pending_correction(request), translations_for(request)
         may_undo = (
-            principal_for_undo(current_user(request), follower.history, pending_correction.result_seq or 0) is not None
+            principal_for_undo(signed_in_user(request), follower.history, pending_correction.result_seq or 0)
+            is not None
         )
         if pending_correction.origin.panel_url:
             return _render_meeting_preview(request, pending_correction, previews, may_undo=may_undo)
@@ -133,7 +136,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
 
     async def confirm_correction(request: Request) -> Response:
         pending_correction, form, url = require_pending_correction(request), await read_form(request), request.url.path
-        reason, person = clean_text(str(form.get("motivo", ""))), current_user(request)
+        reason = clean_text(str(form.get("motivo", "")))
         if pending_correction.result_seq is not None:
             return RedirectResponse(url, 303)
         if pending_correction.origin.panel_url:
@@ -146,19 +149,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             conflict := previews.redirect_if_changed_since(url, command, pending_correction.seq)
         ):
             return conflict
-        assert person is not None, "require_pending_correction requires a signed-in user"
-        sessions: UserSessions = request.state.sessions
-        action = f"corrected a term: {pending_correction.origin.kind}"
-        note = partial(
-            sessions.record_in_audit_trail,
-            person,
-            action,
-            term=command.term,
-            subject=pending_correction.origin.subject,
-            reason=reason,
+        origin = pending_correction.origin
+        action = PageAction(
+            request, f"corrected a term: {origin.kind}", term=command.term, subject=origin.subject, reason=reason
         )
         pending_correction.is_sent, message = True, correction_request(command)
-        answer = await sender.send_admin_command(principal(command.actor), message, note, person)
+        answer = await action.send(sender, message, principal(command.actor))
         if isinstance(answer, TermChangeReply):
             pending_correction.command, pending_correction.result_seq = (
                 command,
@@ -190,7 +186,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         )
 
     async def preview_undo(request: Request) -> Response:
-        seq, translate, person = request.path_params["seq"], translations_for(request), current_user(request)
+        seq, translate, person = request.path_params["seq"], translations_for(request), signed_in_user(request)
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
@@ -202,7 +198,6 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             names = ", ".join(effect.name for effect in effects_of_event(follower.history, seq))
             origin = CorrectionOrigin(UNDO_MEETING, names or origin.subject, panel_url, panel_url, panel_url)
             reason = translate(f"preview.reasons.{UNDO_MEETING}")
-        assert person is not None, "only a signed-in user may undo"
         now = None if request.query_params.get(WHOLE_TERM_FIELD) else current_moment()
         whole_term_url = url_with_query(request.url.path, {"volver": origin.panel_url, WHOLE_TERM_FIELD: "1"})
         if not is_made_by(follower.history, seq, person.attribution):
@@ -230,7 +225,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
     async def preview_room_search(request: Request) -> Response:
         lifecycle, translate = require_lifecycle_from_url(request, follower), translations_for(request)
         number = lifecycle.number
-        if (actor := principal_for_release(current_user(request), lifecycle)) is None:
+        if (actor := principal_for_release(signed_in_user(request), lifecycle)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, " / ".join(lifecycle.names), f"/solicitudes/{number}")
         section = PlacementQuery(follower.history, lifecycle.term).section(number)
@@ -245,10 +240,10 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         )
 
     return [
-        Route(PATH + "/{key}", show_preview),
-        Route(PATH + "/{key}", confirm_correction, methods=["POST"]),
-        Route("/registro/{seq:int}/deshacer", preview_undo),
-        Route("/solicitudes/{number:int}/aula", preview_room_search),
+        PageRoute(PATH + "/{key}", show_preview, Access.FACULTIES),
+        PageRoute(PATH + "/{key}", confirm_correction, Access.FACULTIES, methods=["POST"]),
+        PageRoute("/registro/{seq:int}/deshacer", preview_undo, Access.FACULTIES),
+        PageRoute("/solicitudes/{number:int}/aula", preview_room_search, Access.FACULTIES),
     ]
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import date
-from functools import partial
 from typing import Final
 from urllib.parse import urlencode
 from uuid import uuid4
@@ -13,7 +12,6 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
@@ -33,21 +31,21 @@ from ops.web.actions.commands import (
     REOPEN,
     SWAP,
     CommandSender,
-    operator_principal,
     parse_displayed_seq,
 )
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import principal_for_faculties
 from ops.web.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
 from ops.web.actions.uploads import Uploads
-from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.room_changes.correction_choices import room_choices
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
 from ops.web.rooms.views.links import url_with_query
 from ops.web.rooms.views.localization import redirect_with_refusal
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, group_rooms_by_building, room_map_for_request
 from ops.web.views.time_input import parse_hours_input
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
@@ -68,7 +66,7 @@ TITLE_NAMES_MAX: Final = 3
 
 def build_routes(
     follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender, previews: CorrectionPreviews
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
     history = follower.history
@@ -155,7 +153,8 @@ def build_routes(
     async def submit_correction(request: Request) -> Response:
         """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
         form, translate = await read_form(request), translations_for(request)
-        _require_permission(current_user(request), str(form.get("accion", "")))
+        if signed_in_user(request).operator is None and form.get("accion") not in (MOVE, SWAP):
+            raise HTTPException(403)
         room_map = (
             map_builder.get_room_map(str(form.get("periodo", "")))
             if str(form.get("periodo", "")) in map_builder.terms()
@@ -209,13 +208,10 @@ def build_routes(
     async def apply_correction(
         request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
     ) -> Response:
-        sessions: UserSessions = request.state.sessions
-        person, action = current_user(request), f"corrected a term: {action_name}"
-        assert person is not None, "checked by _require_permission"
-        note = partial(
-            sessions.record_in_audit_trail, person, action, term=command.term, rooms=rooms, reason=command.reason
+        action = PageAction(
+            request, f"corrected a term: {action_name}", term=command.term, rooms=rooms, reason=command.reason
         )
-        answer = await sender.send_admin_command(principal(command.actor), correction_request(command), note, person)
+        answer = await action.send(sender, correction_request(command), principal(command.actor))
         if answer is None:
             return redirect_with_refusal(
                 f"{url}&{urlencode({'id': command.transaction_id})}", None, translations_for(request)
@@ -230,14 +226,10 @@ def build_routes(
         room = moved[0].to if moved and action_name == MOVE else rooms[0]
         return RedirectResponse(f"/aulas?{urlencode({'periodo': command.term, 'aula': room})}", 303)
 
-    return [Route(PATH, show_correction_form), Route(PATH, submit_correction, methods=["POST"])]
-
-
-def _require_permission(person: SignedInUser | None, action_name: str) -> None:
-    """Raise a 403 unless the user is an operator, or acts for a faculty and moves or swaps bookings."""
-    is_faculty = person is not None and any(identity.kind == "faculty" for identity in person.identities)
-    if operator_principal(person) is None and not (is_faculty and action_name in (MOVE, SWAP)):
-        raise HTTPException(403)
+    return [
+        PageRoute(PATH, show_correction_form, Access.STAFF),
+        PageRoute(PATH, submit_correction, Access.FACULTIES, methods=["POST"]),
+    ]
 
 
 def _parse_scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:

@@ -17,7 +17,6 @@ from urllib.parse import urlencode
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from ops.cluster.grants.model import FEED, FEED_PATH, hash_secret
 from ops.services.calendars.calendar_sections import (
@@ -30,14 +29,16 @@ from ops.services.calendars.calendar_sections import (
 )
 from ops.terminal.time_zone import is_zone_unknown
 from ops.web.actions.commands import operator_principal
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
-from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.authentication import UserSessions
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attachment_response
+from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_page_in_worker, render_template, translations_for
-from ops.web.sessions import LOCAL_ONLY, current_user
+from ops.web.sessions import LOCAL_ONLY, current_user, signed_in_user
 from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -68,7 +69,7 @@ class _Selection(NamedTuple):
         return next(iter(self.names.items())) if len(self.names) == 1 else None
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the calendar page, the download and the feeds."""
     history, feed_cache = follower.history, FeedCache(follower.history)
 
@@ -135,7 +136,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return attachment_response(f"{selection.title}.ics", content, MEDIA_TYPE)
 
     async def create_or_revoke_feeds(request: Request) -> Response:
-        person, form = _require_operator(request), await read_form(request)
+        person, form = signed_in_user(request), await read_form(request)
         selection = read_selection(request)
         sessions: UserSessions = request.state.sessions
         if "revoca" in form:
@@ -147,7 +148,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             raise HTTPException(400)
         create = partial(sessions.grants.create_feed, *selection.feed_subject, person.audit_name, person.attribution)
         created, path, _ = await asyncio.to_thread(create)
-        sessions.record_in_audit_trail(person, "created a calendar feed", feed=created.id, **selection.names)
+        PageAction(request, "created a calendar feed", feed=created.id, **selection.names).record()
         # No redirect: it would put the code in a URL that proxies log.
         return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
 
@@ -166,15 +167,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return Response(content, 200, headers, MEDIA_TYPE)
 
     return [
-        Route(PATH, show_calendar_page),
-        Route(PATH, create_or_revoke_feeds, methods=["POST"]),
-        Route(DOWNLOAD, download_calendar),
-        Route(FEED_PATH + "{code}.ics", serve_feed),
+        PageRoute(PATH, show_calendar_page, Access.STAFF),
+        PageRoute(PATH, create_or_revoke_feeds, Access.OPERATORS, methods=["POST"]),
+        PageRoute(DOWNLOAD, download_calendar, Access.STAFF),
+        PageRoute(FEED_PATH + "{code}.ics", serve_feed, Access.PUBLIC),
     ]
-
-
-def _require_operator(request: Request) -> SignedInUser:
-    person = current_user(request)
-    if person is None or operator_principal(person) is None:
-        raise HTTPException(403)
-    return person

@@ -14,7 +14,6 @@ from typing import Final
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import FileResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from ops.terminal import time_zone
 from ops.web import server
@@ -24,6 +23,7 @@ from ops.web.rooms.pages.schedules.day import render_day_page
 from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
 from ops.web.rooms.pages.schedules.search import render_search_page
 from ops.web.rooms.views.schedule_blocks import Audience
+from ops.web.routes import Access, PageRoute
 from ops.web.sessions import preferred_language, set_language_cookie
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
@@ -47,11 +47,11 @@ PAGES_MAX: Final = 128
 WAITING_MAX: Final = 256
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the public timetable."""
     cache = ThrottledPageCache()
 
-    def build_cached_route(path: str, view: ScheduleView) -> Route:
+    def build_cached_route(path: str, view: ScheduleView) -> PageRoute:
         async def serve_cached_view(request: Request) -> Response:
             status = follower.freshness()
             version = status.seq, status.is_live, time_zone.now().strftime("%F %R")
@@ -61,7 +61,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             except HTTPException as error:
                 return _error_page(request, error)
 
-        return Route(path, serve_cached_view)
+        return PageRoute(path, serve_cached_view, Access.PUBLIC)
 
     async def serve_static_or_404(request: Request) -> Response:
         folder, _, name = request.path_params["rest"].partition("/")
@@ -75,8 +75,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         build_cached_route(VISITORS.week_path, render_week_page),
         build_cached_route(f"{VISITORS.week_path}.ics", render_calendar_file),
         build_cached_route(f"{PATH}/buscar", render_search_page),
-        Route(f"{PATH}/idioma", set_language_cookie, methods=["POST"]),
-        Route(PATH + "/{rest:path}", serve_static_or_404),
+        PageRoute(f"{PATH}/idioma", set_language_cookie, Access.PUBLIC, methods=["POST"]),
+        PageRoute(PATH + "/{rest:path}", serve_static_or_404, Access.PUBLIC),
     ]
 
 

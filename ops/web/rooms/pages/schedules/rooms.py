@@ -10,7 +10,6 @@ from markupsafe import Markup
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
@@ -29,6 +28,7 @@ from ops.web.rooms.views.downloads import EXPORTS, table_download_response
 from ops.web.rooms.views.links import booking_url
 from ops.web.rooms.views.schedule_context import requested_term
 from ops.web.rooms.views.week_grid import request_url
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import (
@@ -104,7 +104,7 @@ class RoomDetail(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the room map, its table view and its downloads."""
 
     async def show_rooms_page(request: Request) -> Response:
@@ -192,9 +192,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         return table_download_response(room_map.term, request.url.path, headings, rows)
 
     return [
-        Route("/aulas", show_rooms_page),
-        Route("/aulas/tabla", show_room_table),
-        *(Route(f"/aulas.{kind}", download_room_table) for kind in EXPORTS),
+        PageRoute("/aulas", show_rooms_page, Access.STAFF),
+        PageRoute("/aulas/tabla", show_room_table, Access.STAFF),
+        *(PageRoute(f"/aulas.{kind}", download_room_table, Access.STAFF) for kind in EXPORTS),
     ]
 
 

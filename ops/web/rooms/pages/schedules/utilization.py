@@ -10,12 +10,12 @@ from urllib.parse import urlencode
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from ops.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, table_download_response
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
 from ops.web.views.room_map import MOBILE, RoomMap, RoomMapBuilder, room_map_for_request, term_query_prefix
 from ops.web.views.time_input import TimeInput, parse_hours_input
@@ -33,7 +33,7 @@ BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
 USED: Final = ("hours", "used", "percent", "seats", "unknown")
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the utilization page and its downloads."""
 
     def utilization_calculator(room_map: RoomMap, opening_hours: TimeInput) -> UtilizationQuery | None:
@@ -94,7 +94,10 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             _utilization_rows(utilization, group_by) if utilization else (),
         )
 
-    return [Route(PATH, show_utilization_page), *(Route(f"{PATH}.{kind}", download_utilization) for kind in EXPORTS)]
+    return [
+        PageRoute(PATH, show_utilization_page, Access.STAFF),
+        *(PageRoute(f"{PATH}.{kind}", download_utilization, Access.STAFF) for kind in EXPORTS),
+    ]
 
 
 def _parse_opening_hours(request: Request) -> TimeInput:

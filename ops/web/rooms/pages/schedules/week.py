@@ -15,7 +15,6 @@ from urllib.parse import urlencode
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from ops.services.export_rows import COLUMNS
@@ -50,6 +49,7 @@ from ops.web.rooms.views.week_grid import (
     meetings_in_blocks,
     weekly_request_url,
 )
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_for_request
@@ -97,7 +97,7 @@ class WeekTimetable(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the route of the timetable page."""
     history = follower.history
 
@@ -185,8 +185,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         return render_search_page(request, history, map_builder, signed_in_audience(request, config))
 
     return [
-        Route(PATH, show_week_page),
-        Route(SEARCH_PATH, show_search_page),
+        PageRoute(PATH, show_week_page, Access.STAFF),
+        PageRoute(SEARCH_PATH, show_search_page, Access.STAFF),
         *_build_download_routes(follower, map_builder),
     ]
 
@@ -278,7 +278,7 @@ def _weekly_use(meetings: Sequence[Meeting]) -> tuple[int, int]:
     return len({meeting.request for meeting in regular}), SLOT_MINUTES * len(occupied)
 
 
-def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the timetable downloads."""
 
     def select_meetings(request: Request) -> tuple[str, Sequence[Meeting]]:
@@ -303,4 +303,4 @@ def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -
         cells = [[row.get(column) for column in (*COLUMNS, *extra_columns)] for row in rows]
         return table_download_response(name, request.url.path, headings, cells)
 
-    return [Route(f"{PATH}.{kind}", download_timetable) for kind in EXPORTS]
+    return [PageRoute(f"{PATH}.{kind}", download_timetable, Access.STAFF) for kind in EXPORTS]

@@ -10,10 +10,10 @@ from typing import Final
 
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from ops.web.rooms.views.downloads import EXPORTS, table_download_response
+from ops.web.routes import Access, PageRoute
 from ops.web.server import run_download_in_worker, translations_for
 
 _FOLDER: Final = Path(__file__).parents[4] / "data/examples"
@@ -21,7 +21,7 @@ _LISTS: Final = {"aulas": "rooms", "cursos": "courses"}
 """The names of the files in `ops/data/examples`, by their names in a URL."""
 
 
-def build_routes(config: ClusterConfig) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig) -> Sequence[PageRoute]:
     """Return the routes of the example files."""
 
     def download_example(name: str, request: Request) -> Response:
@@ -36,7 +36,9 @@ def build_routes(config: ClusterConfig) -> Sequence[BaseRoute]:
         return table_download_response(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
 
     return [
-        Route(f"/ejemplos/{url_name}.{suffix}", run_download_in_worker(partial(download_example, name)))
+        PageRoute(
+            f"/ejemplos/{url_name}.{suffix}", run_download_in_worker(partial(download_example, name)), Access.STAFF
+        )
         for url_name, name in _LISTS.items()
         for suffix in EXPORTS
     ]

@@ -10,7 +10,6 @@ from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
@@ -24,6 +23,7 @@ from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attachment_response
 from ops.web.rooms.views.localization import import_error_in_words
+from ops.web.routes import Access, PageRoute
 from ops.web.server import run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 
@@ -40,7 +40,7 @@ async def downloadable_files(request: Request, store: FileStore) -> list[StoredF
     return [file for file in await run_in_threadpool(store.list_files) if may_download(current_user(request), file)]
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Sequence[PageRoute]:
     """Return the route of the download."""
 
     @run_download_in_worker
@@ -69,4 +69,4 @@ def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore)
         name = stem + suffix + (".xlsx" if result.copy.converted_to == "xlsx" else original.suffix)
         return attachment_response(name, result.copy.data, "application/octet-stream")
 
-    return [Route(PATH + "/{key}", download_file_with_rooms)]
+    return [PageRoute(PATH + "/{key}", download_file_with_rooms, Access.STAFF)]

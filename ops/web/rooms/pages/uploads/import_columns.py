@@ -14,7 +14,6 @@ from starlette.datastructures import FormData, UploadFile
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import Route
 
 from nodes.imports import request_rows
 from nodes.imports.files.diagnostics import DURATION_OPTION, InvalidImportFile
@@ -28,6 +27,7 @@ from nodes.imports.tables.table_detection import ALL_SHEETS
 from nodes.imports.times.durations import DURATION_MINUTES_MAX
 from ops.web.actions.uploads import FileReview, Uploads
 from ops.web.rooms.views.localization import import_error_in_words, sheet_names_from_form
+from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from projections.rooms.domain.meeting_times import DAYS
 
@@ -112,13 +112,13 @@ class ColumnChooser:
         self._file_kind, self._faculties = kind, faculties
         self._uploaded_files: Uploads[UploadedFile] = Uploads(FILES_MAX)
 
-    def build_route(self) -> Route:
+    def build_route(self) -> PageRoute:
         """Return the route of the page to which previews link."""
 
         async def show_column_page(request: Request) -> Response:
             return await self._render_page(request, self._require_stored_file(request, request.path_params["key"]))
 
-        return Route(self._file_kind.path + "/{key}/columnas", show_column_page)
+        return PageRoute(self._file_kind.path + "/{key}/columnas", show_column_page, Access.STAFF)
 
     async def read_uploaded_file(self, request: Request, form: FormData) -> UploadedFile | None:
         """Return the file that a form uploads or refers to, with the form's choices, or None if it has no file."""

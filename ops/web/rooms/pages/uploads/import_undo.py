@@ -4,31 +4,31 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from functools import partial
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from ops.text.actors import person_in_words
 from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.import_undo import may_undo_import, preview_undo, read_import_changes, send_undo
+from ops.web.actions.page_action import PageAction
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.rooms.views.links import url_with_query
+from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import signed_in_user
 from projections.rooms.queries.undo import UndoRefused
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
     """Return the route of the page."""
 
     async def preview_or_undo_import(request: Request) -> Response:
-        person, translate, history = current_user(request), translations_for(request), follower.history
+        person, translate, history = signed_in_user(request), translations_for(request), follower.history
         import_id = request.path_params["import_id"]
         whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
         workers = get_site_context(request).download_workers
@@ -38,19 +38,13 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
             if refusal.conflict is not None:
                 raise HTTPException(409, translate("import_undo.closed")) from None
             raise HTTPException(404, f"{translate('import_undo.unknown')} {translate('import_undo.older')}") from None
-        if person is None or not may_undo_import(person, imported):
+        if not may_undo_import(person, imported):
             raise HTTPException(403)
         if (plan := await preview_undo(config, history, imported, person)) is None:
             raise HTTPException(503, translate("import_undo.no_log"))
         if request.method == "POST":
-            note = partial(
-                get_site_context(request).sessions.record_in_audit_trail,
-                person,
-                "undid an import",
-                term=imported.term,
-                id=import_id,
-            )
-            await send_undo(sender, plan, import_id, note, person)
+            action = PageAction(request, "undid an import", term=imported.term, id=import_id)
+            await send_undo(sender, plan, import_id, action.record, person)
             return RedirectResponse(
                 url_with_query(request.url.path, {"enviado": "1", WHOLE_TERM_FIELD: whole_term}), 303
             )
@@ -73,4 +67,6 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
             faculties=history.faculties,
         )
 
-    return [Route("/importaciones/{import_id}/deshacer", preview_or_undo_import, methods=["GET", "POST"])]
+    return [
+        PageRoute("/importaciones/{import_id}/deshacer", preview_or_undo_import, Access.STAFF, methods=["GET", "POST"])
+    ]

@@ -15,7 +15,6 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
-from starlette.routing import BaseRoute, Route
 
 from es.errors import EsError
 from es.name_validation import clean_text, is_name
@@ -40,9 +39,9 @@ from ops.web.actions.imports import (
     requestable_faculties,
 )
 from ops.web.actions.new_faculties import UnknownFaculties
-from ops.web.actions.permissions import may_request_rooms
+from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
-from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
@@ -50,6 +49,7 @@ from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.links import day_url
 from ops.web.rooms.views.localization import import_error_in_words
+from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import RoomMapBuilder
@@ -80,16 +80,16 @@ def build_routes(
     follower: LogFollower,
     map_builder: RoomMapBuilder,
     uploads: Uploads[ImportJob],
-) -> Sequence[BaseRoute]:
+) -> Sequence[PageRoute]:
     """Return the routes of the import pages."""
     pages = _ImportPages(config, directory, follower, map_builder, uploads)
     return [
-        Route(PATH, pages.show_upload_form),
-        Route(PATH, pages.handle_upload, methods=["POST"]),
+        PageRoute(PATH, pages.show_upload_form, Access.STAFF),
+        PageRoute(PATH, pages.handle_upload, Access.PROGRAMS, methods=["POST"]),
         pages.chooser.build_route(),
-        Route(PATH + "/{key}/facultades", pages.add_faculties, methods=["POST"]),
-        Route(PATH + "/{key}", pages.show_preview),
-        Route(PATH + "/{key}", pages.send, methods=["POST"]),
+        PageRoute(PATH + "/{key}/facultades", pages.add_faculties, Access.OPERATORS, methods=["POST"]),
+        PageRoute(PATH + "/{key}", pages.show_preview, Access.STAFF),
+        PageRoute(PATH + "/{key}", pages.send, Access.STAFF, methods=["POST"]),
     ]
 
 
@@ -127,9 +127,6 @@ class _ImportPages:
 
     async def handle_upload(self, request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
-        person = current_user(request)
-        if person is None or not may_request_rooms(person):
-            raise HTTPException(403)
         faculties = self._config.faculty_names()
         fields, translate = await read_form(request, accepts_file=True), translations_for(request)
         file = await self.chooser.read_uploaded_file(request, fields)
@@ -197,16 +194,12 @@ class _ImportPages:
 
     async def add_faculties(self, request: Request) -> Response:
         """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
-        key, person = request.path_params["key"], current_user(request)
-        job, operator = self._uploads.get(key), operator_principal(person)
+        key = request.path_params["key"]
+        job = self._uploads.get(key)
         if job is None or job.unknown_faculties is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
-        if person is None or operator is None:
-            raise HTTPException(403)
         confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
-        if not await job.unknown_faculties.add_offered_faculties(
-            self._command_sender, person, confirmed_names, request.state.sessions
-        ):
+        if not await job.unknown_faculties.add_offered_faculties(request, self._command_sender, confirmed_names):
             return RedirectResponse(f"{PATH}/{key}", 303)
         parsed_file, unknown_faculties = await run_in_threadpool(job.unknown_faculties.reparse_file)
         review = job.review and job.review._replace(notes=parsed_file.notes)
@@ -334,8 +327,7 @@ class _ImportPages:
             (preview.moves and operator is None) or not may_change_existing_requests(person, preview)
         ):
             raise HTTPException(403)
-        sessions: UserSessions = request.state.sessions
-        sessions.record_in_audit_trail(person, "sent a list of requests", term=job.term, requests=len(job.requests))
+        PageAction(request, "sent a list of requests", term=job.term, requests=len(job.requests)).record()
         if job.submission is None:
             own_sender = sender_for_user(self._config, self._follower, person)
             target = ImportTarget(
