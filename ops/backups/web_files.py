@@ -34,7 +34,8 @@ from ops.terminal.output import format_count, printable_text
 from projections.rooms.directory.events import GrantsRevoked
 from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
 from projections.rooms.directory.state import Directory
-from projections.rooms.events import NAME, event_of
+from projections.rooms.event_encoding import event_of
+from projections.rooms.events import NAME
 from projections.rooms.history.store import RequestHistory
 
 FORMAT: Final = 2

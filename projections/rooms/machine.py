@@ -44,8 +44,8 @@ from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.moment import Moment, log_time_in
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
+from projections.rooms.event_encoding import with_moment
 from projections.rooms.events import NAME as NAME
-from projections.rooms.events import with_moment
 from projections.rooms.policies.base import POLICIES, WHOLE_THEN_MOBILE
 from projections.rooms.state import snapshot
 from projections.rooms.state.write_model import WriteModel

@@ -6,6 +6,7 @@ from collections import Counter
 
 from projections.rooms import events
 from projections.rooms.commands import Amendment
+from projections.rooms.event_encoding import ATTRIBUTED, VERSIONS
 from projections.rooms.upcast import record_of
 from tests.property.bookings import histories, lifecycles
 
@@ -13,7 +14,7 @@ AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
 REQUIRED = {
     *(kind for kind in histories.WEIGHTS if kind.startswith("amend")),
     *lifecycles.WEIGHTS,
-    *(f"{name} {version}" for name, latest in events.VERSIONS.items() for version in range(1, latest + 1)),
+    *(f"{name} {version}" for name, latest in VERSIONS.items() for version in range(1, latest + 1)),
     *(f"amendment of {field}" for field in AMENDMENT_FIELDS),
     *(f"correction with {field}" for field in events.Corrected._fields),
     *(f"epoch after {cause}" for cause in ("start", "failover", "switchover")),
@@ -28,7 +29,7 @@ def occurrences(campus):
     seen = Counter(campus.cluster.counts)
     for batch in campus.batches_after(0):
         for entry in batch.entries:
-            seen[f"{entry.type} {entry.version % events.ATTRIBUTED}"] += 1
+            seen[f"{entry.type} {entry.version % ATTRIBUTED}"] += 1
             if entry.type == "Corrected":
                 seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
     for note in campus.history.notes.values:

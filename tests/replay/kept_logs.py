@@ -46,7 +46,7 @@ from projections.rooms.domain.catalog import OwningFaculty
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.events import VERSIONS
+from projections.rooms.event_encoding import VERSIONS
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine

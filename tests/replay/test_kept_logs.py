@@ -13,7 +13,8 @@ from ops.log import event_summaries
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.tuple_compatibility import all_fields
-from projections.rooms.events import ATTRIBUTED, NAME, TYPES
+from projections.rooms.event_encoding import ATTRIBUTED
+from projections.rooms.events import NAME, TYPES
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.upcast import UPCASTER, record_of

@@ -12,7 +12,8 @@ from es.log.snapshot import SnapshotUnusable
 from es.machine import UnknownEvent
 from es.replication import events as kernel
 from nodes.replication.snapshots.files import SnapshotFiles
-from projections.rooms.events import NAME, VERSIONS
+from projections.rooms.event_encoding import VERSIONS
+from projections.rooms.events import NAME
 from tests.replay.kept_logs import IDENTITY, projections, rooms
 from tests.unit.rooms.driver import Driver
 

@@ -12,6 +12,15 @@ from projections.rooms.directory import events as directory
 from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.event_encoding import (
+    Stamp,
+    attribution_of,
+    fields_version,
+    has_stamp,
+    has_suffix,
+    moment_of,
+    stamp_of,
+)
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
 _CHANGES: Final = frozenset(
@@ -64,11 +73,11 @@ class CheckedDirectory:
 
     def check(self, entry: LogEntry, record: events.Record, now_us: int) -> None:
         """Check an event of the rooms application. `entry` has its version and body as they were logged."""
-        attribution = events.attribution_of(entry)
+        attribution = attribution_of(entry)
         is_directory_event = entry.type in directory.DIRECTORY_TYPES
         if self._format_level < (level := _required_level(entry, record)):
             self._report_violation("activation", f"{entry.type} version {entry.version} precedes format level {level}")
-        if self._format_level >= 2 and (entry.version > events.ATTRIBUTED or entry.type in _CHANGES):
+        if self._format_level >= 2 and (has_suffix(entry.version) or entry.type in _CHANGES):
             self._check_moment(entry)
         if attribution is not None:
             self._check_attribution(entry, record, attribution, now_us)
@@ -79,7 +88,7 @@ class CheckedDirectory:
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
 
-    def is_coordinator(self, stamp: events.Stamp, faculty: str) -> bool:
+    def is_coordinator(self, stamp: Stamp, faculty: str) -> bool:
         """Return whether an event names a person or token that may answer the requests of this faculty."""
         attribution = Attribution(*stamp.attribution)
         grant = self._grants.get(attribution.grant_id)
@@ -90,7 +99,7 @@ class CheckedDirectory:
         if entry.actor == events.SYSTEM_ACTOR:
             return
         try:
-            moment = events.moment_of(entry)
+            moment = moment_of(entry)
         except ValueError:
             moment = None
         if moment is None or moment.minute not in range(24 * 60):
@@ -116,7 +125,7 @@ class CheckedDirectory:
         principals = {principal for principal, _ in self._grants[grant_id].keys}
         if any(map(events.is_operator, principals)):
             return True
-        if (stamp := events.stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
+        if (stamp := stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
             return stamp.role in principals
         if isinstance(record, directory.GrantsRevoked):
             return bool(principals) and set(record.grant_ids) == {grant_id}
@@ -228,10 +237,10 @@ class CheckedDirectory:
 def _required_level(entry: LogEntry, record: events.Record) -> int:
     """Return the lowest format level that allows an event."""
     is_limited_release = type(record) is events.Released and record.at is not None and not record.since
-    if entry.version > events.STAMPED or is_limited_release or _is_over_capacity(record):
+    if has_stamp(entry.version) or is_limited_release or _is_over_capacity(record):
         return 2
-    if entry.version > events.ATTRIBUTED:
-        return _LEVELS.get((entry.type, entry.version - events.ATTRIBUTED), 1)
+    if has_suffix(entry.version):
+        return _LEVELS.get((entry.type, fields_version(entry.version)), 1)
     return _LEVELS.get((entry.type, entry.version), 0)
 
 

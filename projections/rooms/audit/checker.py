@@ -40,6 +40,7 @@ from projections.rooms.audit.term_filter import SKIPPED
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.event_encoding import Stamp, fields_version, has_suffix, stamp_of
 from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
 
@@ -150,11 +151,11 @@ class RoomsChecker:
                 record = record_of(entry)
                 self._directory.check(entry, record, batch.ts_us)
                 logged_entry = entry
-                if entry.version > events.ATTRIBUTED:
-                    entry = entry._replace(version=entry.version % events.ATTRIBUTED)
+                if has_suffix(entry.version):
+                    entry = entry._replace(version=fields_version(entry.version))
                 try:
                     if self._has_rules:
-                        self._apply_under_rules(record, entry, batch, events.stamp_of(logged_entry))
+                        self._apply_under_rules(record, entry, batch, stamp_of(logged_entry))
                     else:
                         self._apply(record, entry, batch)
                 except (KeyError, IndexError) as error:
@@ -165,9 +166,7 @@ class RoomsChecker:
                     break
             elif entry.application == SKIPPED:
                 first_version = _DATE_KEEPING_VERSIONS.get(entry.type)
-                self._has_dated_events |= (
-                    first_version is not None and entry.version % events.ATTRIBUTED >= first_version
-                )
+                self._has_dated_events |= first_version is not None and fields_version(entry.version) >= first_version
             elif entry.application == kernel.APPLICATION and entry.type == "OutageExtended":
                 self._extend_deadlines(entry.body[0])
         return self.violations[first_new:]
@@ -177,9 +176,7 @@ class RoomsChecker:
         terms = {term.name: term.dated for term in self._terms.values() if term.dated is not None}
         return list(islice(collisions_between(terms), VIOLATIONS_MAX))
 
-    def _apply_under_rules(
-        self, record: events.Record, entry: LogEntry, batch: Batch, stamp: events.Stamp | None
-    ) -> None:
+    def _apply_under_rules(self, record: events.Record, entry: LogEntry, batch: Batch, stamp: Stamp | None) -> None:
         """Apply an event and, if its term has rules, check what it did to each booking."""
         term, transactions = self._changed_transactions(record, entry)
         if term is None or term.rules is None:

@@ -11,14 +11,15 @@ from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, T
 from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, term_reason, truncate_reason
 from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid_result
 from projections.rooms.decisions.results import not_activated_result
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import event_of, faculty_actor
+from projections.rooms.event_encoding import event_of
+from projections.rooms.events import faculty_actor
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import ClosedTermTotals, Term
@@ -51,7 +52,9 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
-    if (command.at is not None or command.is_undo) and state.directory.format_level < MOMENTS_LEVEL:
+    if (command.at is not None or command.is_undo) and state.directory.format_level < required_level(
+        events.Released, version=3
+    ):
         return ReadResult(not_activated_result(command.transaction_id))
     released_event = events.Released(command.faculty_id, command.reason)
     term = state.term_by_number(outcome.term)

@@ -24,7 +24,8 @@ from projections.rooms.directory.events import GrantsRevoked, ImportStarted
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.events import is_operator, with_attribution
+from projections.rooms.event_encoding import with_attribution
+from projections.rooms.events import is_operator
 
 _SUPERSEDED_REASON: Final = "a later import of this term and faculty has started; import the list again when it ends"
 

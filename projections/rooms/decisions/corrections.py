@@ -53,6 +53,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Move, meeting_periods, move_during
 from projections.rooms.domain.term_rules import OPERATOR_ROLE, ROOM_CLOSED, Rejection
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.event_encoding import correction_event, with_stamp
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term, TransactionKey
@@ -99,7 +100,7 @@ def decide_correction(
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     reply = TermChangeResult(transaction_id, name, _changes_by_id(open_term.catalog, event.changes))
     endings = [_end_request(state, hold, reason, now_us) for hold in correction.displaced_requests.values()]
-    return Accepted((*endings, events.correction_event(event, actor, request_id)), reply)
+    return Accepted((*endings, correction_event(event, actor, request_id)), reply)
 
 
 def _end_request(state: WriteModel, hold: Hold, reason: str, now_us: int) -> Event:
@@ -107,7 +108,7 @@ def _end_request(state: WriteModel, hold: Hold, reason: str, now_us: int) -> Eve
     if now_us >= state.holds.deadline_us(hold):
         return expiry_event(hold)
     # Its term has rules, so the event needs a role even if the closure's term has none.
-    return events.with_stamp(rejection_event(hold, Rejection(ROOM_CLOSED, reason)), role=OPERATOR_ROLE)
+    return with_stamp(rejection_event(hold, Rejection(ROOM_CLOSED, reason)), role=OPERATOR_ROLE)
 
 
 def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[Change | PlacementChange, ...]:

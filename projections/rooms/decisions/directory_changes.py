@@ -22,11 +22,12 @@ from projections.rooms.directory.commands import (
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.state import Directory
+from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import event_of
+from projections.rooms.event_encoding import event_of
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -37,8 +38,7 @@ class _InvalidChange(Exception):
 def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
     """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
     transaction_id = command.transaction_id
-    is_activation = isinstance(command.change, events.DirectoryActivated | events.FormatLevelRaised)
-    if not state.directory.is_active and not is_activation:
+    if state.directory.format_level < required_level(type(command.change)):
         return ReadResult(not_activated_result(transaction_id))
     try:
         record = _build_change_event(state, quotas, command.change, now_us)
@@ -165,12 +165,11 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
     latest_ids = {directory.latest_imports.get((change.term, faculty_id)) for faculty_id in change.faculty_ids}
     if latest_ids == {change.import_id}:
         return None
-    return change if directory.format_level >= MOMENTS_LEVEL else change._replace(digest="")
+    may_log_digest = directory.format_level >= required_level(events.ImportStarted, version=2)
+    return change if may_log_digest else change._replace(digest="")
 
 
 def _check_mail_position(directory: Directory, position: events.MailPositionSaved, now_us: int) -> None:
-    if directory.format_level < MOMENTS_LEVEL:
-        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     previous = directory.mail_position
     if previous is None or previous.cluster_id != position.cluster_id:
         return

@@ -30,8 +30,8 @@ from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.domain.tuple_compatibility import all_fields
+from projections.rooms.event_encoding import event_of
 from projections.rooms.events import SAMPLES_REPLACED as SAMPLES_REPLACED
-from projections.rooms.events import event_of
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import CurrentAllocation, WriteModel
 

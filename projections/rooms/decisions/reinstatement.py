@@ -20,14 +20,15 @@ from projections.rooms.decisions.quotas import find_exceeded_quota
 from projections.rooms.decisions.results import bad_name_result, invalid_result, not_activated_result
 from projections.rooms.decisions.room_users import describe_blocking_request
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.date_scope import DateScope
+from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.periods import NEVER, Period, Times, union
 from projections.rooms.domain.placements import remaining_after_release, whole_meetings
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.event_encoding import correction_event, event_of
 from projections.rooms.state import outcomes
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel, placements_of
@@ -58,7 +59,7 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
     if key not in term.reinstatable:
         reason = "only an import's release can be reversed, and only until the term's rooms or dates change"
         return ReadResult(invalid_result(transaction_id, commands.OVERTAKEN, reason))
-    if command.at is not None and state.directory.format_level < MOMENTS_LEVEL:
+    if command.at is not None and state.directory.format_level < required_level(events.Reinstated, version=2):
         return ReadResult(not_activated_result(transaction_id))
     try:
         skipped = NEVER if command.at is None else _skipped_meetings(term, key, outcome, command.at)
@@ -74,7 +75,7 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
     ) is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     reinstated = events.Reinstated(faculty_id, command.reason, skipped.periods())
-    return Accepted((events.event_of(reinstated, command.actor, key[1]), *cancellations), reply)
+    return Accepted((event_of(reinstated, command.actor, key[1]), *cancellations), reply)
 
 
 def _skipped_meetings(
@@ -105,7 +106,7 @@ def _cancellation_event(
     amended = events.Amended.from_difference(key, outcome.fit, requirements)
     correction = events.Corrected(term.number, (), (), (), command.reason, skipped.periods(), (amended,))
     # Each correction needs its own id. A release is reversed only once, and no client's id may contain a tab.
-    return events.correction_event(correction, command.actor, f"reinstatement\t{command.released_seq}")
+    return correction_event(correction, command.actor, f"reinstatement\t{command.released_seq}")
 
 
 @lru_cache(maxsize=512)  # an undo reinstates thousands of bookings, which have few distinct times

@@ -47,7 +47,8 @@ from projections.rooms.domain.requirements import ANY, Requirements, allocation_
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import event_of, faculty_actor
+from projections.rooms.event_encoding import event_of
+from projections.rooms.events import faculty_actor
 from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
 from projections.rooms.policies.planned import planned_room

@@ -16,7 +16,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_rules import Rejection, RuleViolation
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import event_of
+from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.policies.best_fit import reserved_for_others
 from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold
@@ -41,7 +41,7 @@ def rejection_event(hold: Hold, rejection: Rejection) -> Event:
     """Return the `Rejected` event of a pending request."""
     faculty_id = hold.reserved.faculty_id
     event = event_of(events.Rejected(faculty_id), events.faculty_actor(faculty_id), hold.request_id)
-    return events.with_stamp(event, cause=rejection.cause, reason=rejection.reason)
+    return with_stamp(event, cause=rejection.cause, reason=rejection.reason)
 
 
 def violation_result(transaction_id: str, violation: RuleViolation) -> Result:

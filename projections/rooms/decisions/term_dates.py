@@ -30,7 +30,7 @@ from projections.rooms.domain.term_calendar import (
     requested_times,
 )
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import event_of
+from projections.rooms.event_encoding import event_of
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 

@@ -9,16 +9,17 @@ from projections.rooms.decisions.field_validation import truncate_reason
 from projections.rooms.decisions.reserve import DecisionSettings, configured_date_events
 from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.decisions.term_dates import answer_before_term_change, open_configured_term
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.term_rules import TermRules, matches_any_name
 from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.event_encoding import event_of
 from projections.rooms.state.write_model import WriteModel
 
 
 def set_term_rules(state: WriteModel, settings: DecisionSettings, command: SetTermRules) -> Decision:
     """Decide new rules for a term, and open it if necessary. Their ranges are checked when the message is decoded."""
     transaction_id, request_id = command.transaction_id, request_id_of(command.transaction_id)
-    if state.directory.format_level < MOMENTS_LEVEL:
+    if state.directory.format_level < required_level(events.TermRulesSet):
         return ReadResult(not_activated_result(transaction_id))
     if (answer := answer_before_term_change(state, settings, command)) is not None:
         return answer
@@ -35,7 +36,7 @@ def set_term_rules(state: WriteModel, settings: DecisionSettings, command: SetTe
     if term is None:
         term, new_events = open_configured_term(state, settings, command.term, request_id)
         new_events += configured_date_events(settings, term, request_id)
-    rules_event = events.event_of(events.TermRulesSet(term.number, *rules), command.actor, request_id)
+    rules_event = event_of(events.TermRulesSet(term.number, *rules), command.actor, request_id)
     return Accepted([*new_events, rules_event], reply)
 
 

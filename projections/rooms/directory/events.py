@@ -4,26 +4,32 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple, get_args
 
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL
 from projections.rooms.directory.grants import Grant
+from projections.rooms.domain.event_declarations import event_type
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 
+@event_type()
 class DirectoryActivated(NamedTuple):
     """The log reached the first format level. Release 0.3.0 logs this instead of `FormatLevelRaised`."""
 
 
+@event_type()
 class FormatLevelRaised(NamedTuple):
     """Every process can read what this level and the lower ones allow (`format_levels`)."""
 
     level: int
 
 
+@event_type(levels=(DIRECTORY_LEVEL,))
 class GrantCreated(NamedTuple):
     """A grant was created, or copied from a file. `grant` is a plain tuple when it is read from the log."""
 
     grant: Grant
 
 
+@event_type(levels=(DIRECTORY_LEVEL,))
 class LinkRedeemed(NamedTuple):
     """A sign-in link began its only session, which lasts until `expires_us`."""
 
@@ -32,6 +38,7 @@ class LinkRedeemed(NamedTuple):
     expires_us: int
 
 
+@event_type(levels=(DIRECTORY_LEVEL,))
 class GrantsRevoked(NamedTuple):
     """Grants ended for good. An id may be that of a grant that is still in a file, which then cannot be copied."""
 
@@ -39,6 +46,7 @@ class GrantsRevoked(NamedTuple):
     reason: str
 
 
+@event_type(levels=(DIRECTORY_LEVEL,))
 class KeyRevoked(NamedTuple):
     """A key was revoked. The links that depend on it end, and tokens lose its principal."""
 
@@ -46,18 +54,21 @@ class KeyRevoked(NamedTuple):
     fingerprint: str
 
 
+@event_type(levels=(DIRECTORY_LEVEL,))
 class FacultiesAdded(NamedTuple):
     """An import or an operator added faculties, given as (id, name)."""
 
     faculties: tuple[tuple[int, str], ...]
 
 
+@event_type(levels=(DIRECTORY_LEVEL,))
 class CurrentTermChosen(NamedTuple):
     """Requests that name no term are for this term from now on."""
 
     term: str
 
 
+@event_type(older_lengths=(3,), levels=(DIRECTORY_LEVEL, MOMENTS_LEVEL))
 @added_fields("digest")
 class ImportStarted(NamedTuple):
     """An import began. It supersedes the earlier imports of this term that share a faculty with it.
@@ -71,6 +82,7 @@ class ImportStarted(NamedTuple):
     digest: str = ""
 
 
+@event_type(levels=(MOMENTS_LEVEL,))
 class MailPositionSaved(NamedTuple):
     """The web interface `sender` has got this far with the mail about the events `first_seq` to `last_seq`.
 
@@ -93,6 +105,7 @@ class MailPositionSaved(NamedTuple):
 MAIL_DEFERRED_MAX: Final = 20
 
 
+@event_type(levels=(DIRECTORY_LEVEL,), is_attributed=False)
 class ProgramAliased(NamedTuple):
     """A faculty process chose the id `alias` for a program that the log knows as `program_id`."""
 

@@ -18,6 +18,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.event_encoding import STORED_FORMS, attribution_of, has_suffix, moment_of, stamp_of
 from projections.rooms.events import NAME
 from projections.rooms.policies.base import POLICY_NAMES
 from projections.rooms.upcast import record_of
@@ -27,10 +28,9 @@ Row = tuple[int, int, int, str, str, str, str]
 """An exported event: the values of the dict from `EventExporter.export_batch`, with the body encoded as JSON."""
 
 _SKIPPABLE_EVENTS: Final = frozenset(
-    (name, offset + version)
-    for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released", "Reinstated")
-    for version in range(1, events.VERSIONS[name] + 1)
-    for offset in (0, events.ATTRIBUTED, events.STAMPED)
+    (name, version)
+    for name, version in STORED_FORMS
+    if name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released", "Reinstated")
 )
 """The (type, version) pairs of events that define no names needed to export later events."""
 
@@ -95,7 +95,7 @@ class EventExporter:
     def _body_json(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
         """Return an event's body as JSON text, formatting the frequent Reserved and Confirmed events directly."""
         is_frequent = entry.type in (events.Reserved.__name__, events.Confirmed.__name__)
-        if entry.application != NAME or not is_frequent or entry.version > events.ATTRIBUTED:
+        if entry.application != NAME or not is_frequent or has_suffix(entry.version):
             return encode(self._event_body(entry, ts_us))
         record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))
         if isinstance(record, events.Confirmed):
@@ -125,11 +125,11 @@ class EventExporter:
         if entry.application != NAME:
             return _to_json_types(entry.body)
         body = self._rooms_event_body(record_of(entry), entry.request_id, ts_us)
-        if (attribution := events.attribution_of(entry)) is not None:
+        if (attribution := attribution_of(entry)) is not None:
             body["attribution"] = {name: value for name, value in attribution._asdict().items() if value}
-        if (moment := events.moment_of(entry)) is not None:
+        if (moment := moment_of(entry)) is not None:
             body["moment"] = str(moment)
-        if (stamp := events.stamp_of(entry)) is not None:
+        if (stamp := stamp_of(entry)) is not None:
             body |= {name: value for name in ("role", "owner", "cause", "reason") if (value := getattr(stamp, name))}
         return body
 

@@ -19,6 +19,7 @@ from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
 from projections.rooms.domain.transaction_ids import KEY_BYTES as KEY_BYTES
 from projections.rooms.domain.transaction_ids import request_id_key as request_id_key
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.event_encoding import stamp_of
 from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
 
@@ -213,7 +214,7 @@ class LatencyReadModel:
             case events.ProgramRegistered(faculty_id, program_id, program):
                 self._program_names_by_id.setdefault((faculty_id, program_id), program)
             case events.Reserved() as reserved_event:
-                if (stamp := events.stamp_of(entry)) is None or not stamp.owner:  # a person answers a request in days
+                if (stamp := stamp_of(entry)) is None or not stamp.owner:  # a person answers a request in days
                     self._on_request(reserved_event, entry, batch)
             case events.Denied() as denied_event:
                 row = self._on_request(denied_event, entry, batch)

@@ -21,6 +21,7 @@ from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirement
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import Rejection, TermRules
 from projections.rooms.domain.transaction_ids import request_id_key, transaction_id_of
+from projections.rooms.event_encoding import attribution_of, has_suffix, moment_of, stamp_of
 from projections.rooms.events import NAME
 from projections.rooms.history.columns import (
     CLOSED,
@@ -111,7 +112,7 @@ class RequestHistory(HistoryLookups):
 
     def _apply_event(self, entry: LogEntry) -> _Subject:
         record = record_of(entry)
-        if entry.version > events.ATTRIBUTED:
+        if has_suffix(entry.version):
             self._add_moment_and_attribution(entry)
         if kind := _KIND_NUMBERS.get(entry.type):
             if type(record) is events.Reinstated:
@@ -155,11 +156,11 @@ class RequestHistory(HistoryLookups):
         return self._add_event_summary(entry, record._asdict())
 
     def _add_moment_and_attribution(self, entry: LogEntry) -> None:
-        if (moment := events.moment_of(entry)) is not None:
+        if (moment := moment_of(entry)) is not None:
             self._moment_seqs.append(self.seq)
             self._moment_days.append(moment.day.toordinal())
             self._moment_minutes.append(moment.minute)
-        if (attribution := events.attribution_of(entry)) is not None:
+        if (attribution := attribution_of(entry)) is not None:
             known_count = len(self.attributions.values)
             self._attributed_seqs.append(self.seq)
             self._attribution_numbers.append(self.attributions.intern(attribution))
@@ -167,7 +168,7 @@ class RequestHistory(HistoryLookups):
                 self._reopen_denials(attribution.undone_import_id)
 
     def _add_role_and_owner(self, entry: LogEntry, row: int) -> None:
-        if (stamp := events.stamp_of(entry)) is None or not stamp.role:
+        if (stamp := stamp_of(entry)) is None or not stamp.role:
             return
         self.rule_records.add_role(self.seq, stamp.role)
         if stamp.owner and entry.type == events.Reserved.__name__:

@@ -7,7 +7,8 @@ from heapq import heapify, heappop, heappush
 from itertools import chain
 
 from es.codec import Plain
-from projections.rooms.events import Reserved, stored_fields
+from projections.rooms.event_encoding import stored_fields
+from projections.rooms.events import Reserved
 from projections.rooms.state.term import RoomSet, Term
 
 _ENDED_SLACK = 64

@@ -37,6 +37,7 @@ from projections.rooms.domain.transaction_ids import (
     has_digest,
     transaction_lookup_key,
 )
+from projections.rooms.event_encoding import STORED_FORMS, Stamp, attribution_of, stamp_of
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.base import apply_room_moves as apply_room_moves
 from projections.rooms.state import outcomes
@@ -49,15 +50,6 @@ from projections.rooms.upcast import UPCASTER
 
 Body = tuple[Any, ...]
 Recorder = Callable[[Event, Body, int, int], None]
-
-
-_BODY_CONVERSIONS = {
-    (name, offset + version): (offset > 0, events.ADDED.get((name, version), ()))
-    for name, latest_version in events.VERSIONS.items()
-    for version in range(1, latest_version + 1)
-    for offset in (0, events.ATTRIBUTED, events.STAMPED)
-}
-"""By event type and version: whether the body ends with an attribution or a stamp, and the defaults that it lacks."""
 
 
 class CurrentAllocation(NamedTuple):
@@ -464,7 +456,7 @@ class WriteModel:
         key = transaction_lookup_key(body[0], event.request_id)
         hold.term.confirm(hold.rooms, (body[0], event.request_id))
         self.sessions.add(hold.term.number, key, outcomes.pack_confirmed(seq, hold.reserved))
-        if hold.is_request and (stamp := events.stamp_of(event)) is not None and stamp.owner:
+        if hold.is_request and (stamp := stamp_of(event)) is not None and stamp.owner:
             hold.term.requests.mark_granted_at_once((body[0], event.request_id))
 
     def _on_rejected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
@@ -490,7 +482,7 @@ class WriteModel:
             remaining_after_release(self.placements(transaction)[1], Times.during(released_at)) if released_at else ()
         )
         # The releases of older imports have no attribution, and must leave the state's digest as it was.
-        if by_import and events.attribution_of(event) is not None:
+        if by_import and attribution_of(event) is not None:
             term.reinstatable[transaction] = term.split.get(transaction, SplitAllocation((), is_weekly=False))
         term.remove_split_allocation(transaction)
         term.release(rooms)
@@ -544,16 +536,16 @@ class WriteModel:
 def _latest_body(event: Event) -> Body | None:
     """Return what the upcaster would, but in one step, or None for an unknown type or version."""
     name, version, _, _, body = event
-    if (conversion := _BODY_CONVERSIONS.get((name, version))) is None:
+    if (conversion := STORED_FORMS.get((name, version))) is None:
         return None
     has_suffix, added_defaults = conversion
     fields: Body = body[:-1] if has_suffix else body
     return fields + added_defaults if added_defaults else fields
 
 
-def _requester_stamp(term: Term, event: Event) -> events.Stamp | None:
+def _requester_stamp(term: Term, event: Event) -> Stamp | None:
     """Return the stamp of an event if it names a requester, which is possible only in a term with rules."""
-    stamp = None if term.rules is None else events.stamp_of(event)
+    stamp = None if term.rules is None else stamp_of(event)
     return stamp if stamp is not None and stamp.owner else None
 
 

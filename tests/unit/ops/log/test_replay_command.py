@@ -21,6 +21,7 @@ from ops.terminal.progress import FILE_INTERVAL_S, progress_reporter
 from projections.rooms import events
 from projections.rooms.commands import Change, Correct, OpenTerm, Release
 from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.event_encoding import event_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
@@ -332,8 +333,8 @@ INTO_A_TAKEN_ROOM = events.Corrected(1, ((1, "Algebra", *map(default_catalog().i
 @pytest.mark.parametrize(
     ("forged", "rule"),
     [
-        (events.event_of(INTO_A_TAKEN_ROOM, "operator:ana", "forged"), "double-grant"),
-        (events.event_of(events.Released(1, ""), "faculty:2", "Algebra"), "actor"),
+        (event_of(INTO_A_TAKEN_ROOM, "operator:ana", "forged"), "double-grant"),
+        (event_of(events.Released(1, ""), "faculty:2", "Algebra"), "actor"),
         (Event("Released", 1, "faculty:1", "Algebra", ()), "state"),
         (Event("Released", 1, "faculty:1", "Algebra", (1, 0.5)), "encoding"),
     ],

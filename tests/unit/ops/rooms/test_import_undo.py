@@ -26,6 +26,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, week_mas
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.event_encoding import event_of
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
@@ -330,7 +331,7 @@ def test_audit_finds_a_reinstatement_that_breaks_a_rule(campus, monkeypatch, nam
         release(campus, "algebra")
     campus.book("guest", seats=15, **FROM_TODAY)
     monkeypatch.setattr(campus.machine, "evolve", lambda *_: None)  # the servers would halt at a forged event
-    campus.commit(events.NAME, events.event_of(events.Reinstated(1, "forged"), actor, name))
+    campus.commit(events.NAME, event_of(events.Reinstated(1, "forged"), actor, name))
     assert check_rooms(campus.batches)[0].rule == rule
 
 

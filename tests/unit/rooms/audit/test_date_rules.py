@@ -19,6 +19,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import all_fields
+from projections.rooms.event_encoding import VERSIONS
 from projections.rooms.replay import VerifiedReplay
 from projections.rooms.state.term import Term
 from projections.rooms.upcast import record_of
@@ -42,7 +43,7 @@ def forge(campus, event_type, edit, actor=None):
     assert check_rooms(campus.batches, across_terms=True) == []
     target, batches, previous_hash = campus.events(event_type)[-1], [], GENESIS_HASH
     body = all_fields(edit(record_of(target)))
-    version = 3 if event_type == "Corrected" else events.VERSIONS[event_type]  # version 4 needs the activation
+    version = 3 if event_type == "Corrected" else VERSIONS[event_type]  # version 4 needs the activation
     if event_type == "Released":  # version 3 needs format level 2
         version, body = 2, body[:-1]
     forged_entry = target._replace(version=version, actor=actor or target.actor, body=body)

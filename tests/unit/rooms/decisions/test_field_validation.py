@@ -11,7 +11,8 @@ from projections.rooms.commands import CloseTerm, Proposal
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermOpened, event_of
+from projections.rooms.event_encoding import event_of
+from projections.rooms.events import FacultyRegistered, ProgramRegistered, TermOpened
 from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 

@@ -19,6 +19,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.event_encoding import event_of, with_attribution, with_moment
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
@@ -246,7 +247,7 @@ def test_request_over_capacity_waives_only_the_seats_of_one_room(campus, fields,
 
 def crowded_event(policy):
     reserved = events.Reserved(1, 1, 1, 1, 0, False, policy, 5_000, (1,), (), (), seats=101, hours=MONDAY)
-    return events.event_of(reserved, "faculty:1", "forged")
+    return event_of(reserved, "faculty:1", "forged")
 
 
 def test_audit_accepts_too_few_seats_only_if_an_operator_chose_them():
@@ -254,21 +255,21 @@ def test_audit_accepts_too_few_seats_only_if_an_operator_chose_them():
     assert UpgradedCampus().rules_broken_by(crowded_event(PLANNED)) == ["conservation"]
     campus, token = UpgradedCampus(), grant("coordinator", "faculty:1", kind=TOKEN)
     campus.change(GrantCreated(token))
-    event = events.with_attribution(crowded_event(OVER_CAPACITY), holder_of(token))
-    assert campus.rules_broken_by(events.with_moment(event, NOW)) == ["grant"]
+    event = with_attribution(crowded_event(OVER_CAPACITY), holder_of(token))
+    assert campus.rules_broken_by(with_moment(event, NOW)) == ["grant"]
 
 
 def operator_event(record):
-    return events.event_of(record, OPERATOR, "algebra")
+    return event_of(record, OPERATOR, "algebra")
 
 
 @pytest.mark.parametrize(
     "event",
     [
         crowded_event(OVER_CAPACITY),
-        events.with_moment(operator_event(events.TermClosed(1)), NOW),
+        with_moment(operator_event(events.TermClosed(1)), NOW),
         operator_event(events.Released(1, "test", at=weeks("4"))),
-        events.with_attribution(operator_event(events.Released(1, "test", is_undo=True)), IMPORT),
+        with_attribution(operator_event(events.Released(1, "test", is_undo=True)), IMPORT),
         operator_event(ImportStarted("import", TERM, (1,), "d1")),
     ],
 )
@@ -279,13 +280,13 @@ def test_audit_reports_an_event_before_its_level(mixed, event):
 @pytest.mark.parametrize("moment", [None, Moment(NOW.day, 24 * 60), Moment("March 10", 0)])
 def test_audit_reports_a_change_without_a_valid_moment(campus, moment):
     event = operator_event(events.TermClosed(1))
-    assert campus.rules_broken_by(event if moment is None else events.with_moment(event, moment)) == ["moment"]
+    assert campus.rules_broken_by(event if moment is None else with_moment(event, moment)) == ["moment"]
 
 
 def test_audit_reports_a_reinstatement_that_skips_a_meeting_that_took_place(campus):
     campus.release_by_import()
     event = operator_event(events.Reinstated(1, "undone", weeks("3-4")))
-    assert campus.rules_broken_by(events.with_moment(event, NOW)) == ["past"]
+    assert campus.rules_broken_by(with_moment(event, NOW)) == ["past"]
 
 
 def test_refusal_names_a_renamed_occupant_by_its_new_name():

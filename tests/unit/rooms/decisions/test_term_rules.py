@@ -22,7 +22,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.term_rules import TermRules
-from projections.rooms.events import stamp_of
+from projections.rooms.event_encoding import stamp_of
 from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import preview_change

@@ -19,6 +19,7 @@ from projections.rooms.directory.events import (
 )
 from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.attribution import PROXY, Attribution
+from projections.rooms.event_encoding import event_of, with_attribution
 from tests.unit.rooms.directory.office import TERM, Office, grant, hash_of, holder_of
 
 ANA, EVA = grant("Ana", "faculty:1"), grant("Eva", "faculty:2")
@@ -31,9 +32,9 @@ RELEASE = events.Released(1, "ended")
 def rules_broken_by(office, record, actor, attribution=None):
     """Append an event to a valid log without applying it, and return the rules that the audit reports."""
     assert check_rooms(office.batches) == []
-    event = events.event_of(record, actor, "t")
+    event = event_of(record, actor, "t")
     office.machine.evolve = lambda *_: None
-    office.commit(events.NAME, event if attribution is None else events.with_attribution(event, attribution))
+    office.commit(events.NAME, event if attribution is None else with_attribution(event, attribution))
     return [violation.rule for violation in check_rooms(office.batches)]
 
 

@@ -15,7 +15,7 @@ from projections.rooms.directory.events import (
     KeyRevoked,
 )
 from projections.rooms.directory.grants import FEED, LINK, TOKEN
-from projections.rooms.events import attribution_of
+from projections.rooms.event_encoding import attribution_of
 from tests.unit.rooms.directory.office import TERM, grant, holder_of
 from tests.unit.rooms.driver import request
 

@@ -8,6 +8,7 @@ from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.directory.events import FormatLevelRaised, MailPositionSaved
 from projections.rooms.domain.moment import Moment, log_time_in
+from projections.rooms.event_encoding import event_of, with_moment
 from tests.unit.rooms.directory.office import Office
 
 LEASE_US = 300_000_000
@@ -25,8 +26,8 @@ def office_at(position):
 
 
 def audit_after_forging(office, position):
-    event = events.event_of(position, f"web:{position.sender}", "t")
-    office.commit(events.NAME, events.with_moment(event, Moment.of(log_time_in(None, office.now_us))))
+    event = event_of(position, f"web:{position.sender}", "t")
+    office.commit(events.NAME, with_moment(event, Moment.of(log_time_in(None, office.now_us))))
     return [violation.rule for violation in check_rooms(office.batches)]
 
 

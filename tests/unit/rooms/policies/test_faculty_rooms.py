@@ -10,7 +10,7 @@ from projections.rooms.commands import Change, Correct, OpenTerm, Proposal, Resu
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.events import event_of
+from projections.rooms.event_encoding import event_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.queries.explanations import build_explanation

@@ -18,6 +18,7 @@ from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.event_encoding import ATTRIBUTED, STAMPED
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.state.holds import Holds
 
@@ -82,7 +83,7 @@ def test_primary_and_backup_match_a_machine_without_the_shortcut(seed, level):
 
 
 @pytest.mark.parametrize(
-    ("level", "version"), [(None, 1), (DIRECTORY_LEVEL, events.ATTRIBUTED + 1), (MOMENTS_LEVEL, events.STAMPED + 1)]
+    ("level", "version"), [(None, 1), (DIRECTORY_LEVEL, ATTRIBUTED + 1), (MOMENTS_LEVEL, STAMPED + 1)]
 )
 def test_request_accepted_in_advance_creates_no_hold(monkeypatch, level, version):
     monkeypatch.delattr(Holds, "add_hold")
