@@ -84,8 +84,8 @@ class ServerStatus:
         }
 
     def is_active(self) -> bool:
-        """Return whether this server answers requests."""
-        return self._replica.active
+        """Return whether this server answers requests. A primary that is cut off cannot."""
+        return self._replica.active and not self._replica.is_cut_off(read_clock())
 
     def is_ready(self) -> bool:
         """Return whether this server is the active primary or an in-sync backup that could take over."""

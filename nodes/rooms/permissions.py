@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, principal
+from nodes.rooms.wire.messages import PositionRequest
 from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, PlacementsRequest, ReleaseRequest, ServerRequest
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
@@ -91,6 +92,8 @@ def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: in
 def _why_not_permitted(peer: Principal, request: ServerRequest, faculty_id: int | None) -> str | None:
     if not ROLES.may_ask(REQUESTS, peer, request) or (peer.kind != "faculty" and _lacks_required_field(peer, request)):
         return f"the key of {f'{peer.kind} {peer.name}'.rstrip()} may not {REQUEST_TYPES[type(request)].action}"
+    if isinstance(request, PositionRequest):
+        return None
     if isinstance(request, DirectoryRequest):
         change = request.change
         is_own = isinstance(change, ImportStarted) and set(map(str, change.faculty_ids)) == {peer.name}
@@ -121,4 +124,4 @@ def _lacks_required_field(peer: Principal, request: ServerRequest) -> bool:
     if isinstance(request, Answer):
         return request.attribution is None
     # The actor of a change to bookings is a faculty or an operator, so a web interface must name one as its role.
-    return peer.kind == "web" and not isinstance(request, DirectoryRequest)
+    return peer.kind == "web" and not isinstance(request, DirectoryRequest | PositionRequest)

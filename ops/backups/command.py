@@ -48,7 +48,10 @@ from ops.log.backup_directory import (
 )
 from ops.log.checkpoint_evidence import CheckpointEvidence, collect_checkpoint_evidence
 from ops.log.copying import append_committed_batches
-from ops.log.most_recent_log import choose_longest_log
+from ops.log.log_source import (
+    LogSource,
+    choose_current_log,
+)
 from ops.log.reader import committed_batches, last_seq_to_read, local_log_directories, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, UNREACHABLE, CommandExit
@@ -84,7 +87,7 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     servers = fetch_cluster_status(config)["servers"]  # before copying, so that later events do not count as missing
     for data in local_logs:
         verify_in_child(data)
-    source = call_in_child_process(directory, partial(choose_longest_log, config, local_logs))
+    source = call_in_child_process(directory, partial(choose_current_log, config, local_logs))
     # Collect the checkpoints before copying the log, so that the copy covers them.
     checkpoint_evidence = collect_checkpoint_evidence(source.data_dir, config)
     _set_aside_replaced_backup(directory, config.cluster_id, source.data_dir, target)
@@ -97,14 +100,17 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
     write_web_backup(config, directory, target)
     local = next(server for server in servers if server["data"] == str(source.data_dir))
-    is_current = local["ready"] or len(source.replicas) == len(config.servers)
+    # Without a position, as with NATS, the source has a note, and only the servers' status is known.
+    is_current = local["ready"] if source.note else not source.why_outdated
     if is_current:  # otherwise the time of the previous backup still applies
         write_file_atomically(target / TIME, f"{started_us}\n")
     write_file_atomically(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
     if not is_current:
-        _check_remote_servers(local, servers, target, complete.seq)
-    click.echo(f"{target}: {format_count(complete.seq, 'event')}, complete")
+        _report_missing_events(source, local, servers, target, complete.seq)
+    click.echo(
+        f"{target}: {format_count(complete.seq, 'event')}, {'unconfirmed' if source.why_outdated else 'complete'}"
+    )
     if is_cluster_directory(directory / CHAT):
         echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
 
@@ -170,17 +176,21 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str, *, final: 
         append_committed_batches(copy, committed_batches(log, head.seq + 1, end_seq))
 
 
-def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:
+def _report_missing_events(source: LogSource, local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:
     """Raise CommandExit if a server on another machine has events after `seq`, or warn if that cannot be ruled out."""
     cause = f"server {local['name']} is {'out of sync' if local['alive'] else 'not responding'}"
     furthest = max(servers, key=lambda server: server["commit"] or 0)
-    if (furthest["commit"] or 0) > seq:
+    commit_seq = max(furthest["commit"] or 0, source.position.seq if source.position else 0)
+    if commit_seq > seq:
+        other = "the primary" if furthest is local else f"server {furthest['name']}"
         raise CommandExit(
-            f"{target} has only {seq} of {format_count(furthest['commit'], 'event')}, because {cause}: "
-            f"back up again once it is running and in sync, or on the machine of server {furthest['name']}",
+            f"{target} has only {seq} of {format_count(commit_seq, 'event')}, because {cause}: "
+            f"back up again once it is running and in sync, or on the machine of {other}",
             UNREACHABLE,
         )
-    if not any(server["active"] for server in servers):
+    if source.why_outdated and source.position is None:
+        echo(f"warning: {source.why_outdated}: the backup may lack later events", err=True)
+    elif source.note and not any(server["active"] for server in servers):
         echo(f"warning: {cause}, and no primary responded: the backup may lack later events", err=True)
 
 

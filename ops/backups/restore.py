@@ -28,7 +28,9 @@ from ops.log import backup_directory
 from ops.log.backup_directory import LOG, PROGRAMS, read_completion_marker
 from ops.log.copying import restore_log
 from ops.log.log_point import LOG_POINT, LogPoint
-from ops.log.most_recent_log import LogSource
+from ops.log.log_source import (
+    LogSource,
+)
 from ops.log.program_ids import create_program_registry, read_program_ids
 from ops.log.reader import open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process

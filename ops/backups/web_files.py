@@ -79,7 +79,7 @@ def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> No
     # Read the files before the log, because a web interface moves their contents into the log.
     revoked = set(files.revocations())
     grants = GrantStore(config, directory, GrantLog(config)).list_valid_grants()
-    store = GrantStore(config, directory, open_grant_log(config))
+    store = GrantStore(config, directory, open_grant_log(config, asks_primary=False))
     grants += store.list_valid_grants()
     revoked.update(store.log.directory.revoked)
 

@@ -23,13 +23,17 @@ from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from ops.config.local_servers import belongs_on_this_machine, remote_host_of_unused_copy
 from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.log.backup_directory import check_backup_is_complete
+from ops.log.commit_points import CommittedEvent
+from ops.log.log_source import (
+    choose_current_log,
+)
 from ops.log.reader import (
     LOG_DIRECTORY,
     committed_batches,
-    last_common_seq,
     load_parent_config,
     open_log_readonly,
     path_for_crash_message,
+    read_commit_points,
     server_of_data_dir,
     standalone_log_directory,
 )
@@ -113,11 +117,15 @@ def check(
     def collect_findings() -> tuple[dict[str, Any], dict[str, str]]:
         logs, copies = _drop_unused_copies(data_dirs, servers)
         remote_servers = not_here | copies
-        common_seq = last_common_seq(logs) if is_cluster and not remote_servers else 0
-        comparisons = []
+        comparisons, position = [], None
         if config is not None and remote_servers:
+            source = choose_current_log(config, logs)
+            source.warn_if_outdated()
+            position = source.position
             comparisons = compare_checkpoints(logs[0], config, list(remote_servers))
-        findings = check_logs(logs, results, tuple(remote_servers), common_seq)
+        findings = check_logs(
+            logs, results, tuple(remote_servers), position, has_every_log=is_cluster and not remote_servers
+        )
         if comparisons:
             findings["checkpoints"] = [comparison._asdict() for comparison in comparisons]
             findings["ok"] &= not any(comparison.contradiction for comparison in comparisons)
@@ -251,7 +259,12 @@ def _audit_log(log: LmdbLog, client_results: Iterable[Seen], commit_seq: int | N
 
 
 def check_logs(
-    data_dirs: tuple[Path, ...], results: SavedResults | None = None, not_here: Sequence[str] = (), common_seq: int = 0
+    data_dirs: tuple[Path, ...],
+    results: SavedResults | None = None,
+    not_here: Sequence[str] = (),
+    position: CommittedEvent | None = None,
+    *,
+    has_every_log: bool = False,
 ) -> dict[str, Any]:
     """Check the logs for rule violations, and compare them with each other and with clients' `results`. Return a dict:
 
@@ -263,12 +276,18 @@ def check_logs(
     receipts          counts and violations of `results`; absent without them
     warnings          the rooms that two open terms use at the same time; absent if there are none
 
-    A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `common_seq`
-    count as committed even beyond a log's own commit point (see `last_common_seq`). Raise LogError or PermissionError.
+    A receipt beyond the end of every log is a violation, unless a log is on another machine. The receipts and the
+    primary's `position` extend the logs' commit points (see `commit_points`). Raise LogError or PermissionError.
     """
     saved_results = results or SavedResults()
     outcomes = LoggedOutcomes()
-    commit_seqs = {path: _committed_end_seq(path, common_seq) for path in data_dirs}
+    for path in data_dirs:
+        with open_log_readonly(path) as log:
+            check_backup_is_complete(path, log)
+    proofs = [CommittedEvent(result.seq, result.hash) for result in saved_results.observations]
+    if position is not None:
+        proofs.append(position)
+    commit_seqs = read_commit_points(data_dirs, proofs, has_every_log=has_every_log)
     longest = max(data_dirs, key=commit_seqs.__getitem__)
     differ_at = first_differing_seq(data_dirs)
     violations: dict[Path, list[BrokenRule]] = {}
@@ -297,12 +316,6 @@ def check_logs(
         **({"warnings": warnings} if warnings else {}),
         **({} if results is None else {"receipts": receipts}),
     }
-
-
-def _committed_end_seq(path: Path, common_seq: int) -> int:
-    with open_log_readonly(path) as log:
-        check_backup_is_complete(path, log)
-        return max(log.commit_seq(), common_seq)
 
 
 def _log_findings(path: Path, end: int, violations: Iterable[BrokenRule]) -> dict[str, Any]:

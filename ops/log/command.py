@@ -19,7 +19,10 @@ from es.log.chain_rules import head_of
 from ops.log import event_summaries
 from ops.log.event_table import print_events, print_events_as_they_arrive
 from ops.log.follow import LogTailer
-from ops.log.most_recent_log import LogSource, log_options, log_options_without_argument, select_log_source
+from ops.log.log_source import (
+    LogSource,
+)
+from ops.log.most_recent_log import log_options, log_options_without_argument, select_log_source
 from ops.log.reader import (
     LOG_DIRECTORY,
     committed_batches,

@@ -3,35 +3,43 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
-from typing import Final, TypeVar
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import TypeVar
 
 from es.errors import LogError
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.wire.messages import Receipt
+from ops.log.commit_points import CommittedEvent
+from ops.log.log_source import (
+    LogOutdated,
+    LogSource,
+    choose_current_log,
+    wait_for_event,
+)
 from ops.log.most_recent_log import query_longest_log
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from projections.rooms.history.store import RequestHistory
 
-LOG_WAIT_S: Final = 5.0
-"""How long to wait for the event to be committed in the log on this machine."""
-
-POLL_S: Final = 0.1
-
 _Result = TypeVar("_Result")
 
 
-def read_once_committed(cluster: ClusterOptions, seq: int, read: Callable[[RequestHistory], _Result]) -> _Result | None:
-    """Return `read(history)` once the history includes event `seq`, or None if no local log does so in time."""
+def read_once_committed(
+    cluster: ClusterOptions, receipt: Receipt | None, read: Callable[[RequestHistory], _Result]
+) -> _Result | None:
+    """Return `read(history)`, or None if no local log has the receipt's event or, without a receipt, is current."""
 
-    def read_if_seq_reached(history: RequestHistory) -> tuple[_Result] | None:
-        return (read(history),) if history.seq >= seq else None
+    def choose_or_fail(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
+        if receipt is None:
+            source = choose_current_log(config, local_logs)
+        else:
+            deadline_s = time.monotonic() + config.timing.position_wait_s
+            source = wait_for_event(config, local_logs, CommittedEvent(receipt.seq, receipt.hash), deadline_s)
+        source.require_current()
+        return source
 
-    deadline_s = time.monotonic() + LOG_WAIT_S
-    while True:
-        try:
-            result = query_longest_log(cluster, RequestHistory(), read_if_seq_reached, quiet=True)
-        except (CommandExit, LogError, OSError):
-            return None
-        if result is not None or time.monotonic() >= deadline_s:
-            return result[0] if result else None
-        time.sleep(POLL_S)
+    try:
+        return query_longest_log(cluster, RequestHistory(), read, quiet=True, choose=choose_or_fail)
+    except (CommandExit, LogError, LogOutdated, OSError):
+        return None

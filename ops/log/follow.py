@@ -5,39 +5,18 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import NamedTuple
 
 from es.codec import Batch
 from es.errors import LogMissing, WrongCluster
 from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
+from ops.log.commit_points import CommittedEvent, commit_points
 from ops.log.reader import committed_batches
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 
 GONE_MAX_S = 60.0
 """How long to wait for a replacement after the log file disappears."""
-
-
-class CommittedEvent(NamedTuple):
-    """An event that is known to be committed, and the hex hash of its batch, as in a receipt."""
-
-    seq: int
-    hash: str
-
-
-def proven_commit_seq(log: LmdbLog, known: CommittedEvent | None) -> int:
-    """Return the log's commit point, or the end of the batch of a later event that is known to be committed.
-
-    A server replies first, and stores the commit point only with its next write or heartbeat. The hash of a batch
-    covers all earlier batches, so a log that has the same hash is committed up to there.
-    """
-    commit_seq = log.commit_seq()
-    if known is not None and known.seq > commit_seq:
-        stamp = log.stamp_at(known.seq)
-        if stamp is not None and stamp.hash.hex() == known.hash:
-            return stamp.last_seq
-    return commit_seq
 
 
 class LogTailer:
@@ -95,7 +74,8 @@ class LogTailer:
 
     def commit_seq(self) -> int:
         """Return the sequence number of the last committed event, or 0 while the log is missing."""
-        return 0 if self._log is None else proven_commit_seq(self._log, self.known_committed)
+        receipts = [self.known_committed] if self.known_committed else []
+        return 0 if self._log is None else commit_points([self._log], receipts)[0]
 
     def close(self) -> None:
         """Close the log."""

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial, update_wrapper
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, TypeVar
 
 import click
 from click.core import ParameterSource
@@ -17,13 +17,15 @@ from es.log.snapshot import Projection
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.process.preloading import freezing_new_objects
 from ops.config.directory import config_in_force
-from ops.log.log_coverage import describe_backup_time, incomplete_log_warning, is_in_future
+from ops.log.log_coverage import describe_backup_time, is_in_future
 from ops.log.log_point import LogPoint, TimePoint
+from ops.log.log_source import (
+    LogSource,
+    choose_current_log,
+    choose_longest_log,
+)
 from ops.log.reader import (
     LOG_DIRECTORY,
-    exclude_unused_log_copies,
-    find_log_with_highest_commit,
-    last_common_seq,
     local_log_directories,
     open_log_readonly,
     path_for_crash_message,
@@ -32,46 +34,11 @@ from ops.log.reader import (
 )
 from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.options import ClusterOptions, Command, cluster_options
-from ops.terminal.output import format_timestamp
-from ops.terminal.time_zone import zone_name
-from ops.terminal.wrapping import echo, terminal_width
+from ops.terminal.wrapping import echo
 
 _Result = TypeVar("_Result")
 _Projection = TypeVar("_Projection", bound=Projection)
-
-
-class LogSource(NamedTuple):
-    """The log to read.
-
-    `note` warns that another log may be longer. Events up to `replicated_seq` are on every server, so they count as
-    committed even if this log has not recorded that yet. `replicas` are the logs that it was chosen from, if it was not
-    named.
-    """
-
-    data_dir: Path
-    note: str = ""
-    replicated_seq: int = 0
-    replicas: Sequence[Path] = ()
-
-    def describe(self, seq: int, ts_us: int | None) -> str:
-        """Return the line that tells users which log was read, and up to which event."""
-        position = "before its first event" if ts_us is None else f"up to {format_log_position(seq, ts_us)}"
-        path = self.data_dir
-        if terminal_width(err=True) is not None:
-            with suppress(ValueError, OSError):  # the log is outside the working directory
-                path = path.relative_to(Path.cwd())
-        return f"from the log in {path}, {position}{'; ' if self.note else ''}{self.note}"
-
-    def warn_if_beyond_end(self, point: LogPoint | None, *, start: bool = False) -> None:
-        """Print a warning if `point` is a time for which the log may lack events. Call this in a child process."""
-        if not isinstance(point, TimePoint):
-            return
-        if warning := incomplete_log_warning(self.data_dir, self.replicated_seq, self.replicas, point, start=start):
-            echo(f"warning: {warning}", err=True)
-
-
-def format_log_position(seq: int, ts_us: int) -> str:
-    return f"seq {seq}, {format_timestamp(ts_us)} {zone_name()}"
+_ChooseLog = Callable[[ClusterConfig, Sequence[Path]], LogSource]
 
 
 def log_options(command: Command) -> Command:
@@ -118,25 +85,14 @@ def _find_cluster_directory(data_dir: Path, default: Path) -> Path:
     return data_dir
 
 
-def choose_longest_log(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
-    """Return the longest of the cluster's logs on this machine.
-
-    Servers reply before they store the commit point, so that point alone can miss confirmed events. Only a comparison
-    of all servers' logs finds them.
-    """
-    logs = exclude_unused_log_copies(config, local_logs)
-    if remote_servers := ", ".join(server.name for server in config.servers if server.data not in logs):
-        note = f"the log of server {remote_servers}, which is not here, may go further"
-        return LogSource(find_log_with_highest_commit(logs), note, replicas=logs)
-    return LogSource(find_log_with_highest_commit(logs), replicated_seq=last_common_seq(logs), replicas=logs)
-
-
 @contextmanager
-def select_log_source(cluster: ClusterOptions) -> Iterator[LogSource]:
+def select_log_source(
+    cluster: ClusterOptions, *, quiet: bool = False, choose: _ChooseLog = choose_current_log
+) -> Iterator[LogSource]:
     """Choose the log in DATA_DIR or, without one, the cluster's longest log on this machine.
 
-    If the log cannot be read inside the block, the error also names the other servers' logs. Raise CommandExit if there
-    is no log.
+    Unless `quiet`, warn if it may be outdated. If the log cannot be read inside the block, the error also names the
+    other servers' logs. Raise CommandExit if there is no log.
     """
     if cluster.data_dir is not None:
         note = describe_backup_time(cluster.data_dir) or "a server's log on another machine may go further"
@@ -145,7 +101,10 @@ def select_log_source(cluster: ClusterOptions) -> Iterator[LogSource]:
     config = cluster.load_configuration()
     local_logs = local_log_directories(config)
     try:
-        yield call_in_child_process(path_for_crash_message(local_logs), partial(choose_longest_log, config, local_logs))
+        source = call_in_child_process(path_for_crash_message(local_logs), partial(choose, config, local_logs))
+        if not quiet:
+            source.warn_if_outdated()
+        yield source
     except (LogError, PermissionError) as error:
         hint = (
             f": to read another server's log, name its directory ({', '.join(map(str, local_logs))})"
@@ -166,6 +125,7 @@ def query_longest_log(
     at: LogPoint | None = None,
     meeting_day: TimePoint | None = None,
     show: Callable[[_Projection], None] | None = None,
+    choose: _ChooseLog = choose_current_log,
 ) -> _Result:
     """Replay the log chosen by `select_log_source` into an empty read model (projection), and return
     `read(projection)`.
@@ -192,5 +152,25 @@ def query_longest_log(
             sys.stdout.flush()
         return result
 
-    with select_log_source(cluster) as source:
+    with select_log_source(cluster, quiet=quiet, choose=choose) as source:
         return call_in_child_process(source.data_dir, read_log)
+
+
+def query_current_log(
+    cluster: ClusterOptions, projection: _Projection, read: Callable[[_Projection], _Result]
+) -> _Result:
+    """Like a quiet `query_longest_log`, to plan a change. Raise LogOutdated if the log may lack confirmed events."""
+
+    def choose_or_fail(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
+        source = choose_current_log(config, local_logs)
+        source.require_current()
+        return source
+
+    return query_longest_log(cluster, projection, read, quiet=True, choose=choose_or_fail)
+
+
+def query_local_log(
+    cluster: ClusterOptions, projection: _Projection, read: Callable[[_Projection], _Result]
+) -> _Result:
+    """Like a quiet `query_longest_log`, for settings and hints. It does not ask the primary, so it never waits."""
+    return query_longest_log(cluster, projection, read, quiet=True, choose=choose_longest_log)

@@ -23,6 +23,7 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.directory import config_in_force, config_path
 from ops.config.local_servers import remote_host_of_unused_copy
 from ops.log.backup_directory import LOG, check_backup_is_complete, find_backup_of_log, is_backup
+from ops.log.commit_points import CommittedEvent, commit_points
 from ops.log.log_point import LogPoint
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.time_zone import display_zone, set_display_zone
@@ -131,7 +132,7 @@ def replay_committed_events(
 def last_seq_to_read(log: LmdbLog, held: int = 0, log_point: LogPoint | None = None) -> int:
     """Return the sequence number of the last event to read: the one at `log_point`, or else the last committed one.
 
-    Events up to `held` are on every server, so they count as committed even if this log has not recorded that yet.
+    `held` is the result of `commit_points` for this log, if it was called.
     """
     commit_seq = max(held, log.commit_seq())
     return commit_seq if log_point is None else log_point.resolve_seq(log, commit_seq)
@@ -194,27 +195,10 @@ def path_for_crash_message(data_dirs: Sequence[Path]) -> Path:
     return data_dirs[0] if len(data_dirs) == 1 else data_dirs[0].parent
 
 
-def find_log_with_highest_commit(data_dirs: Sequence[Path]) -> Path:
-    """Return the directory of the log with the highest commit point. Raise LogError or PermissionError."""
-    return max(data_dirs, key=_read_commit_seq)
-
-
-def _read_commit_seq(data_dir: Path) -> int:
-    with open_log_readonly(data_dir) as log:
-        return log.commit_seq()
-
-
-def last_common_seq(data_dirs: Sequence[Path]) -> int:
-    """Return the sequence number of the last event that all these logs have in common, or 0.
-
-    If the logs of all servers are given, events up to it are committed whichever server becomes primary next, even if
-    the servers were killed before recording the commit point.
-    """
+def read_commit_points(
+    data_dirs: Sequence[Path], receipts: Sequence[CommittedEvent] = (), *, has_every_log: bool = False
+) -> dict[Path, int]:
+    """Return the `commit_points` of the logs in these directories. Raise LogError or PermissionError."""
     with ExitStack() as stack:
         logs = [stack.enter_context(open_log_readonly(path)) for path in data_dirs]
-        common_seq = min(log.commit_seq() for log in logs)
-        for batches in zip(*(log.batches(common_seq + 1) for log in logs), strict=False):
-            if len({batch.data for batch in batches}) > 1:
-                break
-            common_seq = batches[0].last_seq
-        return common_seq
+        return dict(zip(data_dirs, commit_points(logs, receipts, has_every_log=has_every_log), strict=True))

@@ -13,7 +13,7 @@ from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt, Res
 from ops.log.committed_history import read_once_committed
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log, query_longest_log
 from ops.rooms.operator_requests import (
     ReplyDetails,
     ReplyOptions,
@@ -93,7 +93,7 @@ def build_draft_from_log(
     cluster: ClusterOptions, build: Callable[[RequestHistory], CorrectionDraft], *, is_retry: bool
 ) -> CorrectionDraft:
     """Call `build` with the newest local log. Raise CommandExit if it finds a problem, unless this is a retry."""
-    draft = query_longest_log(cluster, RequestHistory(), build, quiet=True)
+    draft = query_current_log(cluster, RequestHistory(), build)
     if draft.problem and not is_retry:
         raise CommandExit(printable_text(draft.problem), REFUSED)
     return draft
@@ -119,7 +119,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
         is_closure = isinstance(draft.command, CorrectPlacements) and bool(draft.command.closes)
         if is_closure and effects is not None and receipt is not None:
             read_requests = partial(requests_rejected_by, seq=receipt.seq)
-            rejected_requests = read_once_committed(sender.cluster, receipt.seq, read_requests)
+            rejected_requests = read_once_committed(sender.cluster, receipt, read_requests)
         return _build_reply_details(draft, effects, rejected_requests or (), sender.output)
 
     options = ReplyOptions(draft.retry_command, sender.cluster.cluster_flag, sender.output)
@@ -137,7 +137,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
 def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRunResult:
     """Dry-run a command on the newest local log."""
     state = Fold([create_configured_machine(cluster.load_configuration())])
-    return query_longest_log(cluster, state, partial(dry_run, command=command, now=current_moment()), quiet=True)
+    return query_current_log(cluster, state, partial(dry_run, command=command, now=current_moment()))
 
 
 def read_applied_effects(
@@ -145,7 +145,7 @@ def read_applied_effects(
 ) -> Sequence[BookingEffect] | None:
     """Return the effects of an applied command, or None if no log on this machine has its event."""
     seq = 0 if receipt is None else receipt.seq
-    return read_once_committed(cluster, seq, partial(applied_effects, command=command, seq=seq, today=today()))
+    return read_once_committed(cluster, receipt, partial(applied_effects, command=command, seq=seq, today=today()))
 
 
 def print_dry_run(fields: Mapping[str, object], details: ReplyDetails, output: str) -> NoReturn:

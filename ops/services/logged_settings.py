@@ -38,11 +38,11 @@ def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
     if settings is None:
         # These are slow to import, and rarely needed.
         from ops.log.logged_settings import logged_settings_from_history
-        from ops.log.most_recent_log import query_longest_log
+        from ops.log.most_recent_log import query_local_log
         from projections.rooms.history.store import RequestHistory
 
         with suppress(CommandExit, LogError, OSError):
-            settings = query_longest_log(cluster, RequestHistory(), logged_settings_from_history, quiet=True)
+            settings = query_local_log(cluster, RequestHistory(), logged_settings_from_history)
     return replace(config, logged=settings or LoggedSettings())
 
 

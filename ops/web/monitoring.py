@@ -98,6 +98,19 @@ class _WebMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
         is_ready = self._follower.why_not_ready() is None
         yield GaugeMetricFamily("aulario_web_ready", "1 while this interface is level with a primary.", value=is_ready)
+        if self._follower.positions.is_started:
+            lag = max(self._follower.positions.primary_seq - self._follower.history.seq, 0)
+            yield GaugeMetricFamily(
+                "aulario_web_lag_events",
+                "Events up to the primary's last known position that are not read yet.",
+                value=lag,
+            )
+            age_s = (read_clock().wall_us - self._follower.current_until_us()) / 1e6
+            yield GaugeMetricFamily(
+                "aulario_web_unconfirmed_seconds",
+                "Time since this interface was last known to be current.",
+                value=age_s,
+            )
         pending_count = self._follower.history.pending_request_count
         yield GaugeMetricFamily("aulario_pending_requests", "Requests that await an approval.", value=pending_count)
         client = self._follower.primary.client

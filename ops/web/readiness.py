@@ -1,15 +1,17 @@
-"""Serve the readiness route, and refuse grant holders while the interface is behind the primary.
+"""Confirm that the read model is current before a request is served, and serve the readiness route.
 
-An interface that is behind may not know a new grant, or that a grant was revoked. A 503 makes a proxy try another.
+An interface that is behind may not know a booking or a new grant, or that a grant was revoked. A 503 makes a proxy try
+another.
 
-Even a ready interface may be a few seconds behind the one that served a browser's previous page. So each page leaves
-its log position in a cookie, and the next page waits for that position. Otherwise a booking could vanish between its
-form and the redirect to its page.
+Before format level 3 and with NATS, the primary is not asked, and a ready interface may be a few seconds behind the one
+that served a browser's previous page. So each page leaves its log position in a cookie, and the next page waits for
+that position. Otherwise a booking could vanish between its form and the redirect to its page.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from email.utils import formatdate
 from typing import Final
 
 from starlette.datastructures import MutableHeaders
@@ -18,44 +20,95 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
+from nodes.config.cluster import CHAT
 from nodes.process.loop import read_clock
 from ops.cluster.grants.model import FEED_PATH
 from ops.text.translations import get_translations
 from ops.web import sessions
+from ops.web.api.dispatcher import wants_event_stream
 from ops.web.api.problems import RETRY_AFTER_S, unavailable_error
 from ops.web.authentication import UserSessions
 from ops.web.live.log_follower import LogFollower
-from ops.web.security_middleware import is_api_call, is_from_proxy
+from ops.web.rooms.pages.administration import access, log
+from ops.web.rooms.pages.bookings import new_request
+from ops.web.rooms.pages.schedules import calendars, public_timetable
+from ops.web.rooms.views.links import BOOKING_PATH
+from ops.web.security_middleware import API_PATH, is_api_call, is_from_proxy
+from ops.web.shared_refreshes import REFRESH_HEADER
 
 READY_PATH: Final = "/readyz"
 POSITION_COOKIE_S: Final = 30
 """Longer than a ready interface can be behind. The cookie must expire, because a restored log may be shorter."""
 
+POSITION_HEADER: Final = "Aulario-Position"
+UNCONFIRMED_HEADER: Final = "Aulario-Unconfirmed-Since"
+
+_POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", sessions.LASTS, public_timetable.PATH)
+_POLLED_PREFIXES: Final = (FEED_PATH, f"{public_timetable.PATH}/", f"/{CHAT}/")
+_UNPLANNED_FORMS: Final = (
+    sessions.SIGN_IN, sessions.SIGN_OUT, sessions.LANGUAGE, access.PATH, access.TOKENS_PATH, calendars.PATH,
+    f"{log.PATH}/comprobar", new_request.PATH, new_request.HOLD_PATH, BOOKING_PATH,
+)  # fmt: skip
+"""The forms that need no primary, or that leave the whole decision to it. All others need a current read model."""
+
 
 class ReadinessMiddleware:
-    """ASGI middleware. While `refuses` returns False, it only serves READY_PATH."""
+    """ASGI middleware. `refuses` returns whether grant holders have another interface to turn to."""
 
     def __init__(self, app: ASGIApp, people: UserSessions, follower: LogFollower, refuses: Callable[[], bool]) -> None:
         self._app, self._user_sessions = app, people
         self._follower, self._should_refuse = follower, refuses
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        respond = self._app
-        if scope["type"] == "http" and scope["path"] == READY_PATH:
-            reason = self._follower.why_not_ready()
-            respond = PlainTextResponse("ok\n") if reason is None else PlainTextResponse("no\n", 503)
-        elif scope["type"] != "lifespan" and self._should_refuse():
+        if scope["type"] == "lifespan" or scope["path"] == sessions.STATUS or scope["path"].startswith("/static/"):
+            await self._app(scope, receive, send)
+            return
+        is_unconfirmed = is_refused = False
+        if self._follower.positions.is_started:
+            is_unconfirmed = not await self._confirm(scope)
+            if is_unconfirmed:
+                is_refused = _plans_change(scope) or (self._should_refuse() and self._needs_grant(scope))
+        elif self._should_refuse():
             needs_grant = self._needs_grant(scope)
-            if needs_grant and not await self._can_answer(scope):
-                reason = "this web interface is not level with a primary"
-                respond = (
-                    unavailable_response(scope, reason, "follower.behind")
-                    if scope["type"] == "http"
-                    else WebSocketClose()
-                )
-            elif _is_page_request(scope) and (needs_grant or scope["method"] == "POST"):  # signing in is a write too
+            is_refused = needs_grant and not await self._can_answer(scope)
+            # Signing in is a write too.
+            if not is_refused and _is_page_request(scope) and (needs_grant or scope["method"] == "POST"):
                 send = self._with_position_cookie(Request(scope), send)
-        await respond(scope, receive, send)
+        if is_api_call(scope):
+            send = self._with_position_headers(scope, send, is_unconfirmed)
+        await self._choose_responder(scope, is_refused)(scope, receive, send)
+
+    def _choose_responder(self, scope: Scope, is_refused: bool) -> ASGIApp:
+        if scope["type"] != "http":
+            return WebSocketClose() if is_refused else self._app
+        if scope["path"] == READY_PATH:
+            is_ready = self._follower.why_not_ready() is None
+            return PlainTextResponse("ok\n") if is_ready else PlainTextResponse("no\n", 503)
+        if is_refused:
+            return unavailable_response(scope, "this web interface is not level with a primary", "follower.behind")
+        return self._app
+
+    async def _confirm(self, scope: Scope) -> bool:
+        """Return whether the read model is current or, for a poller, was so a few seconds ago."""
+        positions = self._follower.positions
+        if _is_poller(scope) and positions.why_not_recent() is None:
+            return True
+        return await positions.confirm()
+
+    def _with_position_headers(self, scope: Scope, send: Send, is_unconfirmed: bool) -> Send:
+        history = self._follower.history
+        seq_before, current_until_us = history.seq, self._follower.current_until_us() if is_unconfirmed else None
+
+        async def send_with_headers(message: Message) -> None:
+            if message["type"] == "http.response.start":
+                headers = MutableHeaders(scope=message)
+                # A read may lack the events that arrived while it was rendered, whereas a write waits for its own.
+                headers[POSITION_HEADER] = str(history.seq if _is_write(scope) else seq_before)
+                if current_until_us is not None:
+                    headers[UNCONFIRMED_HEADER] = formatdate(current_until_us / 1e6, usegmt=True)
+            await send(message)
+
+        return send_with_headers
 
     async def _can_answer(self, scope: Scope) -> bool:
         """Return whether the interface is ready and has the events that the browser has seen, after a short wait."""
@@ -81,7 +134,7 @@ class ReadinessMiddleware:
         path = scope["path"]
         if is_api_call(scope) or path.startswith(FEED_PATH):
             return True
-        if path in (sessions.SIGN_IN, sessions.STATUS) or path.startswith("/static/"):
+        if path in (sessions.SIGN_IN, READY_PATH):
             return False  # the console's link must work without a primary
         connection = HTTPConnection(scope)
         if is_from_proxy(scope) and connection.headers.get(sessions.USER_HEADER):
@@ -92,6 +145,28 @@ class ReadinessMiddleware:
         person = self._user_sessions.user_for_cookie(cookie)
         # Signing out needs no primary, but only an interface that knows the session can end it.
         return person is None or (person.grant_id is not None and path != sessions.SIGN_OUT)
+
+
+def _is_write(scope: Scope) -> bool:
+    return scope["type"] == "http" and scope["method"] not in ("GET", "HEAD")
+
+
+def _plans_change(scope: Scope) -> bool:
+    return _is_write(scope) and scope["path"] not in _UNPLANNED_FORMS and not scope["path"].startswith(_POLLED_PREFIXES)
+
+
+def _is_poller(scope: Scope) -> bool:
+    """Return whether a request is a visitor's or is repeated automatically. Those must not load the primary."""
+    if scope["type"] != "http" or scope["path"] in _POLLED_PATHS or scope["path"].startswith(_POLLED_PREFIXES):
+        return True
+    if _is_write(scope):
+        return False
+    request = Request(scope)
+    if is_api_call(scope):
+        is_stream = scope["path"] == f"{API_PATH}/events" and wants_event_stream(request)
+        return is_stream or "authorization" not in request.headers
+    is_visitor = not request.cookies.get(sessions.cookie_name(request)) and not is_from_proxy(scope)
+    return is_visitor or REFRESH_HEADER in request.headers
 
 
 def _is_page_request(scope: Scope) -> bool:

@@ -184,6 +184,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
     path, person = request.url.path, current_user(request)
     entries = _navigation_entries(request)
     current_entry = _current_entry(entries, path)
+    freshness = site.freshness()
     common_values = {
         "translate": texts.translate_html,
         "words": texts.table,
@@ -195,7 +196,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "zone": zone_name(),
         "person": person,
         "asked_for": request.query_params,
-        "state": freshness_to_dict(site.freshness()),
+        "state": {**freshness_to_dict(freshness), "as_of_us": freshness.as_of_us or 0},
         "place": site.hub.current_cursor,
         "navigation": [(entry, entry == current_entry) for entry in entries],
         "language": texts.language,

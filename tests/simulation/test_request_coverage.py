@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from es.machine import Accepted
+from nodes.rooms.wire.messages import PositionRequest
 from nodes.rooms.wire.request_types import REQUEST_TYPES
 from ops.lab.sim.operator_changes_load import AMENDMENTS
 from ops.lab.sim.suite import DIRECTORY, TERMS, SeededSchedule, run_schedule
@@ -36,6 +37,7 @@ def test_every_request_type_and_amendment_succeeds(monkeypatch):
 def find_missing(accepted):
     """Return the table's commands and the workload's amendments that are not among the accepted commands."""
     required = {row.command or request for request, row in REQUEST_TYPES.items()}
+    required.remove(PositionRequest)  # the kernel answers it, without a decision
     missing = list(required - set(map(type, accepted)))
     amendments = [amendment for command in accepted for amendment in getattr(command, "amendments", ())]
     for fields in AMENDMENTS:

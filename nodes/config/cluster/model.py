@@ -110,6 +110,11 @@ class TimingConfig:
                 ("timing.hb_interval_ms", "timing.grace_ms"),
             )
 
+    @property
+    def position_wait_s(self) -> float:
+        """How long a reader waits for the primary's position. It covers a failover."""
+        return self.grace_ms / 1_000 + 2
+
     def _check_interval_order(self, order: IntervalConstraint) -> None:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)

@@ -274,6 +274,13 @@ class DirectoryRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
+class PositionRequest(NamedTuple):
+    """A request for the primary's commit point (wire type POS). Its reply is a `Res` with a receipt for that point."""
+
+    transaction_id: str
+    attribution: Attribution | None = None
+
+
 class InvalidMessage(NamedTuple):
     """A malformed message with a readable transaction id. `field` is the wire name of the invalid field."""
 
@@ -311,6 +318,6 @@ UNREADABLE_WHYS.
 Malformed: TypeAlias = InvalidMessage | DroppedMessage
 TermRequest: TypeAlias = CloseRequest | OpenRequest | CorrectRequest | PlacementsRequest | DatesRequest | RulesRequest
 RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
-ServerRequest: TypeAlias = Reserve | Answer | RegistrarRequest
+ServerRequest: TypeAlias = Reserve | Answer | RegistrarRequest | PositionRequest
 RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res
 AnyMessage: TypeAlias = ServerRequest | Proposal | RegistrarAnswer | ProgramRequest

@@ -13,6 +13,7 @@ from nodes.rooms.wire.messages import (
     AnyMessage,
     DirectoryRequest,
     PlacementsRequest,
+    PositionRequest,
     ProgramRequest,
     ReinstateRequest,
     ReleaseRequest,
@@ -35,7 +36,7 @@ def needs_new_release(request: AnyMessage) -> bool:
     match request:
         case ProgramRequest(fit=Requirements() as requirements) | Reserve(fit=Requirements() as requirements):
             return bool(requirements.first or requirements.last or requirements.dates)
-        case DirectoryRequest() | RulesRequest():
+        case DirectoryRequest() | RulesRequest() | PositionRequest():
             return True
         case ReleaseRequest():
             return bool(request.first or request.at is not None or request.is_undo)

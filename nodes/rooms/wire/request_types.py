@@ -11,12 +11,16 @@ from nodes.rooms.wire.messages import (
     DirectoryRequest,
     OpenRequest,
     PlacementsRequest,
+    PositionRequest,
     ReinstateRequest,
     ReleaseRequest,
     RulesRequest,
 )
 from projections.rooms import commands
 from projections.rooms.directory.commands import ChangeDirectory
+
+POSITION: Final = "position"
+"""The label of the one request that the kernel answers itself. No metric counts it."""
 
 
 class RequestType(NamedTuple):
@@ -47,4 +51,5 @@ REQUEST_TYPES: Final[dict[type[Any], RequestType]] = {
     DatesRequest: RequestType(commands.SetTermDates, "open", "set the dates of a term", operators_only=True),
     RulesRequest: RequestType(commands.SetTermRules, "open", "set the rules of a term", operators_only=True),
     DirectoryRequest: RequestType(ChangeDirectory, "directory", "change the directory"),
+    PositionRequest: RequestType(None, POSITION, "ask for the position"),
 }

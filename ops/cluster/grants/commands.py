@@ -14,7 +14,10 @@ from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
 from ops.config.web_address import local_web_interface
-from ops.log.most_recent_log import choose_longest_log
+from ops.log.log_source import (
+    choose_current_log,
+    choose_longest_log,
+)
 from ops.log.reader import path_for_crash_message, replay_committed_events
 from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.account import invoking_user_name
@@ -24,12 +27,16 @@ from projections.rooms.directory.state import Directory
 from projections.rooms.history.store import RequestHistory
 
 
-def open_grant_log(config: ClusterConfig) -> GrantLog:
-    """Read the directory from the longest log on this machine, if there is one. Raises LogError or CommandExit."""
+def open_grant_log(config: ClusterConfig, *, asks_primary: bool = True) -> GrantLog:
+    """Read the directory from the longest log on this machine, if there is one. Raises LogError or CommandExit.
+
+    An outdated log causes only a warning, because revocations and new tokens must work without a primary.
+    """
     logs = [server.data for server in config.servers if has_log(server.data)]
 
     def read_directory() -> Directory:
-        source = choose_longest_log(config, logs)
+        source = choose_current_log(config, logs) if asks_primary else choose_longest_log(config, logs)
+        source.warn_if_outdated()
         return replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq).directory
 
     directory = call_in_child_process(path_for_crash_message(logs), read_directory) if logs else Directory()

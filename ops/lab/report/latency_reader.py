@@ -11,7 +11,10 @@ from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.latency_file import read_timings
 from ops.config.directory import write_file_atomically
-from ops.log.reader import committed_batches, find_log_with_highest_commit, local_log_directories, open_log_readonly
+from ops.log.log_source import (
+    choose_longest_log,
+)
+from ops.log.reader import committed_batches, local_log_directories, open_log_readonly
 from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, LatencyReadModel, LatencySource
 
 TIMINGS_FILE: Final = "timings.json"
@@ -42,7 +45,7 @@ def longest_log_directory(config: ClusterConfig) -> Path:
 
     Raise `CommandExit` if no server is on this machine, or `LogError` if a log cannot be read.
     """
-    return find_log_with_highest_commit(local_log_directories(config))
+    return choose_longest_log(config, local_log_directories(config)).data_dir
 
 
 def _load_cached_latencies(path: Path, log: LmdbLog) -> LatencyReadModel:

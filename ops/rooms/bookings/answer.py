@@ -12,7 +12,7 @@ from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signal
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from ops.cluster.keys import parse_principal
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.operator_requests import OPERATOR
 from ops.services import room_requests
 from ops.services.room_requests import AnswerResult, InvalidAnswer, PlannedAnswer, plan_answer, send_answers
@@ -104,7 +104,7 @@ def _answer(
                 raise CommandExit(printable_text(f"could not answer request {number}: {error}"), REFUSED) from None
         return planned
 
-    answers, rows = zip(*query_longest_log(cluster, RequestHistory(), plan_answers, quiet=True), strict=True)
+    answers, rows = zip(*query_current_log(cluster, RequestHistory(), plan_answers), strict=True)
     interrupt_on_signals()
     with defer_interrupts():
         results = send_answers(cluster.load_configuration(), Sender(principal), answers)

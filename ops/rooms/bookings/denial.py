@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from es.errors import LogError
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.log.most_recent_log import query_longest_log
+from ops.log.committed_history import read_once_committed
 from ops.terminal.abbreviations import abbreviate_ids
-from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command
 from ops.terminal.output import format_count, printable_text
 from ops.terminal.wrapping import terminal_width
@@ -33,8 +31,8 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
 
     explanation = None
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
-    with suppress(CommandExit, LogError, OSError, KeyboardInterrupt):
-        explanation = query_longest_log(cluster, RequestHistory(), read_explanation, quiet=True)
+    with suppress(KeyboardInterrupt):
+        explanation = read_once_committed(cluster, denial.receipt, read_explanation)
     if explanation is None:
         command = pasteable_command("explain", [transaction_id])
         return requested_line, printable_text(f"details      on a server, run: {command}")

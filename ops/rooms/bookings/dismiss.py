@@ -10,7 +10,7 @@ import click
 from es.name_validation import fold_for_search
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.operator_requests import (
     FACULTY_ID,
     ReplyDetails,
@@ -72,8 +72,8 @@ def dismiss(
     """
     config = cluster.load_configuration()
     require_valid_name("--reason", reason)
-    denials = query_longest_log(
-        cluster, RequestHistory(), lambda history: _matching_denials(history, request, faculty_id), quiet=True
+    denials = query_current_log(
+        cluster, RequestHistory(), lambda history: _matching_denials(history, request, faculty_id)
     )
     if not denials:
         problem = f"no denied request {printable_text(request)} awaits a decision"

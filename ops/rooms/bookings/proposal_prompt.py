@@ -9,7 +9,7 @@ from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport.sockets import Context
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.bookings.request_prompts import ask_yes_no
 from ops.rooms.bookings.request_sending import needs_operator_key
 from ops.services.server_requests import OPERATOR, ask_primary, build_hold_request
@@ -29,7 +29,7 @@ def look_up_program_id(cluster: ClusterOptions, faculty_id: int, program: str) -
 
     Raise CommandExit if the program is unknown, because only its faculty can assign an id.
     """
-    program_id = query_longest_log(
+    program_id = query_current_log(
         cluster, RequestHistory(), lambda history: history.find_program_id(faculty_id, program)
     )
     if program_id is None:

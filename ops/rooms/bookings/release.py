@@ -10,7 +10,7 @@ import click
 from es.errors import LogError
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.correction_submission import (
     ENGLISH,
     CorrectionDraft,
@@ -155,7 +155,7 @@ def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOpti
         return _LoggedTransaction(transaction_id, term, booking, history.seq)
 
     try:
-        result = query_longest_log(cluster, RequestHistory(), find_in_history, quiet=True)
+        result = query_current_log(cluster, RequestHistory(), find_in_history)
     except (CommandExit, LogError, PermissionError):
         # Releasing by a complete id needs no log, and a client may have chosen a short one.
         if may_be_abbreviated(transaction):

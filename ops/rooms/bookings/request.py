@@ -6,6 +6,7 @@ import sys
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import click
@@ -191,13 +192,14 @@ def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, res
     requirements = response.fit or ANY
     if response.status != ACCEPTED or not (requirements.weeks or requirements.schedule or requirements.first):
         return ""
+    from ops.log.most_recent_log import query_longest_log
     from ops.rooms.options.term_dates import read_calendar
     from ops.text.amendments import summarize_meetings
     from ops.text.translations import get_translations
 
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
     with suppress(CommandExit, LogError, OSError, KeyboardInterrupt):
-        times = booked_times(requirements, read_calendar(cluster, request.term))
+        times = booked_times(requirements, read_calendar(cluster, request.term, partial(query_longest_log, quiet=True)))
         return "" if times is None else summarize_meetings(times, get_translations("en"))
     return requirements.times_suffix.strip()
 

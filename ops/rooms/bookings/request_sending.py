@@ -88,14 +88,14 @@ class RequestSender:
     def _is_known_program(self, name: str) -> bool:
         """Return whether a log on this machine shows that the program has asked for rooms before."""
         # These are slow to import, and few requests get here.
-        from ops.log.most_recent_log import query_longest_log
+        from ops.log.most_recent_log import query_local_log
         from projections.rooms.history.store import RequestHistory
 
         def has_program(history: RequestHistory) -> bool:
             return history.find_program_id(self._faculty_id, name) is not None
 
         try:
-            return query_longest_log(self._cluster, RequestHistory(), has_program, quiet=True)
+            return query_local_log(self._cluster, RequestHistory(), has_program)
         except (CommandExit, EsError, OSError):  # without a readable log, a needless question is harmless
             return False
 

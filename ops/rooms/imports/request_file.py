@@ -23,7 +23,7 @@ from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log, query_longest_log
 from ops.rooms.imports.file_options import FileOptions
 from ops.rooms.imports.import_output import (
     LANGUAGE,
@@ -235,8 +235,8 @@ def _require_current_preview(preview: ListPreview, target: ImportTarget) -> None
     """Raise CommandExit if the import would overwrite a correction that was made while it awaited confirmation."""
     if not (preview.changed_rows or preview.withdrawn_bookings):
         return
-    if names := query_longest_log(
-        target.cluster, RequestHistory(), partial(sections_corrected_since_preview, preview=preview), quiet=True
+    if names := query_current_log(
+        target.cluster, RequestHistory(), partial(sections_corrected_since_preview, preview=preview)
     ):
         message = f"{printable_text(names[0])} was changed after the preview; nothing was sent. Run the command again"
         raise CommandExit(message, REFUSED)
@@ -247,7 +247,7 @@ def _read_term_and_import_history(target: ImportTarget) -> tuple[TermDetails, Im
         return term_details(history, target.config, target.term), read_import_history(history, target.term)
 
     try:
-        return query_longest_log(target.cluster, RequestHistory(), read_from_history, quiet=True)
+        return query_current_log(target.cluster, RequestHistory(), read_from_history)
     except CommandExit:  # no log on this machine, which the dry run reports
         return read_from_history(None)
 
@@ -276,9 +276,7 @@ class _Terminal:
                 )
 
         try:
-            return query_longest_log(
-                target.cluster, Fold([create_configured_machine(target.config)]), preview_on_state, quiet=True
-            )
+            return query_current_log(target.cluster, Fold([create_configured_machine(target.config)]), preview_on_state)
         except CommandExit as error:
             if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
                 raise
@@ -287,7 +285,7 @@ class _Terminal:
 
     def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
         check = partial(overlaps_other_import, submission=submission, start_seq=start_seq)
-        return read_once_committed(self.target.cluster, start_seq, check) is not False
+        return read_once_committed(self.target.cluster, submission.last_receipt, check) is not False
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         with self.progress_line.erase_on_exit():

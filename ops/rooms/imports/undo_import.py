@@ -15,7 +15,7 @@ from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
 from nodes.transport.sockets import context
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.bookings.request_prompts import ask_yes_no
 from ops.rooms.correction_submission import ENGLISH, dry_run_option
 from ops.rooms.operator_requests import as_option
@@ -76,11 +76,11 @@ def undo_import(
     """
     config = cluster.load_configuration()
     find_import = partial(_find_import, which=which, now=current_moment(), is_whole_term=is_whole_term)
-    imported, title = query_longest_log(cluster, RequestHistory(), find_import, quiet=True)
+    imported, title = query_current_log(cluster, RequestHistory(), find_import)
     if principal.kind != "operator" and any(principal != principals.faculty(owner) for owner in imported.faculty_ids):
         raise CommandExit(f"{principal} may not change all bookings of this import; undo it as an operator", REFUSED)
     planner = partial(plan_undo, imported=imported, actors=dict.fromkeys(imported.faculty_ids, str(principal)))
-    plan = query_longest_log(cluster, Fold([create_configured_machine(config)]), planner, quiet=True)
+    plan = query_current_log(cluster, Fold([create_configured_machine(config)]), planner)
     echo(printable_text(title), err=True)
     changes = plan.all_changes()
     if kept := kept_meetings_in_words(changes, ENGLISH):

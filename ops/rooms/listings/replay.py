@@ -20,7 +20,11 @@ from es.replication.events import APPLICATION as KERNEL
 from es.replication.log_invariants import BrokenRule
 from ops.log.backup_directory import check_backup_is_complete
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
-from ops.log.most_recent_log import LogSource, format_log_position, log_options, select_log_source
+from ops.log.log_source import (
+    LogSource,
+    format_log_position,
+)
+from ops.log.most_recent_log import log_options, select_log_source
 from ops.log.reader import last_seq_to_read, open_log_readonly, read_batches_until
 from ops.log.subprocess_reader import SubprocessIterator, iterate_in_child_process
 from ops.rooms.listings.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms

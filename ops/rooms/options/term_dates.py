@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import date
 
 import click
@@ -9,7 +10,7 @@ import click
 from es.name_validation import normalize_nfc
 from nodes.rooms.catalog_file import configured_calendars
 from ops.log.logged_settings import logged_settings_from_history
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.options.default_term import default_term, find_config_for_log, require_term
 from ops.services.term_dates import find_term_calendar
 from ops.terminal.options import ClusterOptions
@@ -35,7 +36,9 @@ def parse_break_option(text: str) -> Break:
     return term_break
 
 
-def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = True) -> TermCalendar | None:
+def read_calendar(
+    cluster: ClusterOptions, term: str | None, query: Callable[..., TermCalendar | None] = query_current_log
+) -> TermCalendar | None:
     """Return a term's dates from the log on this machine, or from the configuration if the term is not open yet.
 
     None selects the default term. Raise CommandExit if there is no log or the term is unknown.
@@ -50,4 +53,4 @@ def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = Tr
             require_term(term_name, history.terms)
         return find_term_calendar(history, term_name, term_calendars)
 
-    return query_longest_log(cluster, RequestHistory(), read_term_calendar, quiet=quiet)
+    return query(cluster, RequestHistory(), read_term_calendar)

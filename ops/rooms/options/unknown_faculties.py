@@ -12,7 +12,7 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
 from ops.services.server_requests import OPERATOR, send_directory_change
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -64,9 +64,7 @@ class FacultiesToAdd:
 
     def _used_faculty_ids(self) -> list[int]:
         try:
-            return query_longest_log(
-                self._cluster, RequestHistory(), lambda history: list(history.faculties), quiet=True
-            )
+            return query_current_log(self._cluster, RequestHistory(), lambda history: list(history.faculties))
         except CommandExit:  # no log on this machine; the primary refuses an id that is taken
             return []
 

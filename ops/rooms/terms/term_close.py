@@ -10,7 +10,7 @@ import click
 from es.errors import LogError
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CloseRequest
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.operator_requests import (
     ReplyOptions,
     as_option,
@@ -83,7 +83,7 @@ def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:
         return f"Closing term {printable_text(name)} ends {allocations} in {rooms}, and {proposals}."
 
     try:
-        return query_longest_log(cluster, RequestHistory(), describe_from_history, quiet=True)
+        return query_current_log(cluster, RequestHistory(), describe_from_history)
     except (CommandExit, LogError, PermissionError):
         return (
             f"Closing term {printable_text(name)} ends all of its allocations; this machine has no log to count them."

@@ -14,7 +14,7 @@ from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import DatesRequest, Receipt
 from ops.log.committed_history import read_once_committed
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log, query_longest_log
 from ops.rooms.correction_submission import build_effect_details, dry_run_on_local_log, dry_run_option, print_dry_run
 from ops.rooms.operator_requests import (
     ReplyDetails,
@@ -99,7 +99,7 @@ def term_dates(
     if first is not None and last is None:
         raise click.UsageError("give both FIRST and LAST, or neither")
     if first is None and not breaks and not drops:
-        _print_term_dates(name, read_calendar(cluster, name, quiet=False), cluster, output)
+        _print_term_dates(name, read_calendar(cluster, name, query_longest_log), cluster, output)
         return
     start, end = (None, None) if first is None else (str(first), str(last))
     pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
@@ -145,7 +145,7 @@ def _preview_and_exit(command: SetTermDates, cluster: ClusterOptions, output: st
         return changed_calendar(find_term_calendar(history, command.term, term_calendars), command)
 
     term_calendars = configured_calendars(cluster.load_configuration())
-    calendar = query_longest_log(cluster, RequestHistory(), read_new_calendar, quiet=True)
+    calendar = query_current_log(cluster, RequestHistory(), read_new_calendar)
     print_dry_run({"semester": command.term}, _build_reply_details(calendar, result.effects, output), output)
 
 
@@ -158,7 +158,7 @@ def _read_change_details(
     def read_dates_and_effects(history: RequestHistory) -> tuple[TermCalendar | None, Sequence[BookingEffect]]:
         return find_term_calendar(history, command.term, {}), applied_effects(history, command, seq, day)
 
-    calendar, effects = read_once_committed(cluster, seq, read_dates_and_effects) or (None, None)
+    calendar, effects = read_once_committed(cluster, receipt, read_dates_and_effects) or (None, None)
     return build_effect_details(None, output) if calendar is None else _build_reply_details(calendar, effects, output)
 
 

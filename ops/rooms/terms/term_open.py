@@ -15,7 +15,7 @@ from es.name_validation import normalize_nfc
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import OpenRequest, Receipt
 from ops.log.committed_history import read_once_committed
-from ops.log.most_recent_log import query_longest_log
+from ops.log.most_recent_log import query_current_log
 from ops.rooms.operator_requests import (
     ReplyDetails,
     ReplyOptions,
@@ -52,9 +52,7 @@ Names = tuple[tuple[str, str], ...]
 def describe_released_allocations(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
     """Describe the allocations that a successful command released. In JSON, `released` is null if they are unknown."""
     released_requests = (
-        ()
-        if receipt is None
-        else read_once_committed(cluster, receipt.seq, partial(_allocations_released_by, receipt.seq))
+        () if receipt is None else read_once_committed(cluster, receipt, partial(_allocations_released_by, receipt.seq))
     )
     if released_requests is None:
         list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
@@ -179,7 +177,7 @@ def _preview_room_list(
         return None if preview is None else (preview, list(filter(None, lifecycles)))
 
     try:
-        return query_longest_log(cluster, RequestHistory(), preview_from_history, quiet=True)
+        return query_current_log(cluster, RequestHistory(), preview_from_history)
     except (CommandExit, LogError, PermissionError):
         return None
 

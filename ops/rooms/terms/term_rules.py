@@ -110,7 +110,7 @@ def _print_rules(name: str, cluster: ClusterOptions, output: str) -> None:
 
 def _read_new_rules(name: str, cluster: ClusterOptions, receipt: Receipt | None) -> ReplyDetails:
     """Describe all rules after a change. The reply has none, so this needs a local log."""
-    rules = read_once_committed(cluster, 0 if receipt is None else receipt.seq, lambda history: history.rules(name))
+    rules = read_once_committed(cluster, receipt, lambda history: history.rules(name))
     return (
         ReplyDetails({}, ()) if rules is None else ReplyDetails({"rules": rules.to_json_fields()}, _rule_lines(rules))
     )

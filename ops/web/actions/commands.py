@@ -113,6 +113,8 @@ async def wait_for_request_number(
                 return lifecycle.number
         return None
 
+    if held:  # a proposal has no receipt, so only the primary's position shows at once that it is committed
+        await follower.positions.confirm()
     await follower.wait_until(lambda: find_request_number() is not None)
     return find_request_number()
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from pathlib import Path
 from typing import TypeVar
 
 from es.errors import EsError
@@ -16,11 +15,12 @@ from es.log.base import LogHead
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import create_configured_machine
-from ops.log.follow import CommittedEvent, proven_commit_seq
+from ops.log.commit_points import CommittedEvent
+from ops.log.log_source import (
+    choose_longest_log,
+)
 from ops.log.reader import (
-    last_common_seq,
     local_log_directories,
-    open_log_readonly,
     path_for_crash_message,
     replay_committed_events,
 )
@@ -60,11 +60,5 @@ def read_committed_state(config: ClusterConfig, history_head: LogHead) -> Fold:
     `history_head` is the end of the read model, which can be ahead of the commit points that the logs have stored.
     """
     known = CommittedEvent(history_head.seq, history_head.hash.hex())
-    commit_seqs: dict[Path, int] = {}
-    for data_dir in local_log_directories(config):
-        with open_log_readonly(data_dir) as log:
-            commit_seqs[data_dir] = proven_commit_seq(log, known)
-    data_dir, end_seq = max(commit_seqs.items(), key=lambda item: item[1])
-    if len(commit_seqs) == len(config.servers):  # another client may have received its reply just now
-        end_seq = max(end_seq, last_common_seq(list(commit_seqs)))
-    return replay_committed_events(data_dir, Fold([create_configured_machine(config)]), end_seq)
+    source = choose_longest_log(config, local_log_directories(config), [known])
+    return replay_committed_events(source.data_dir, Fold([create_configured_machine(config)]), source.replicated_seq)

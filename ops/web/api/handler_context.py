@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 from starlette.requests import Request
 
 from nodes.config.cluster import ClusterConfig
+from nodes.config.web_interfaces import spans_machines
 from nodes.keys.principals import Principal
 from nodes.rooms.catalog_file import configured_catalog
 from ops.cluster.grants.model import TOKEN, AccessGrant
@@ -58,6 +59,12 @@ class ApiContext:
             raise unavailable_error("the web server is still reading the log")
         if time.time() - read_us / 1_000_000 > STALE_S:
             raise unavailable_error("the web server cannot read the log")
+
+    def require_recent_confirmation(self) -> None:
+        """Raise a 503 on a machine that is cut off, so that a call that stays open moves to another one."""
+        positions = self.follower.positions
+        if positions.failure and spans_machines(self.config) and (reason := positions.why_not_recent()):
+            raise unavailable_error(reason)
 
     def term(self, term_name: str | None) -> str:
         """Return an opened or configured term, by default the current one. Raises a 404."""

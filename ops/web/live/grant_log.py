@@ -24,6 +24,8 @@ class FollowedGrantLog(GrantLog):
         return self._follower.has_caught_up()
 
     def is_behind(self) -> bool:
+        if self._follower.positions.failure is not None:
+            return True
         return not self.is_complete() or (self.is_active and self._follower.why_not_ready() is not None)
 
     def wait_for_receipt(self, receipt: Receipt) -> None:

@@ -22,12 +22,14 @@ from es.process_priority import throttle_delay_s
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.wire.messages import Receipt
-from ops.log.follow import CommittedEvent
+from ops.log.commit_points import CommittedEvent
 from ops.log.logged_settings import logged_settings_from_history
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import LogUpdate, stream_updates
 from ops.terminal.exit_codes import CommandExit
+from ops.web.live.position_tracker import PositionTracker
 from ops.web.live.primary_link import PrimaryLink
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.requests import RequestQuery
@@ -105,6 +107,8 @@ class LogFollower:
     def __init__(self, config: ClusterConfig, interface_name: str | None = None) -> None:
         self._config, self._servers = config, config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
+        self.positions = PositionTracker(config, self.primary.principal, self._catch_up_to)
+        """Started once the log has been read, from POSITIONS_LEVEL on and never with NATS."""
         self.history = _load_newest_snapshot(config)
         self.history.zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
         config.set_logged_settings(logged_settings_from_history(self.history))
@@ -155,6 +159,7 @@ class LogFollower:
             await asyncio.to_thread(thread.join)
         for pipe in self._wakeup_pipes:
             pipe.close()
+        await self.positions.stop()
         await asyncio.to_thread(self.primary.close)
 
     def record_receipt(self, receipt: Receipt | None) -> None:
@@ -172,9 +177,9 @@ class LogFollower:
         with suppress(TimeoutError):  # the event loop has stopped
             asyncio.run_coroutine_threadsafe(self.wait_for_seq(receipt.seq), self._loop).result(2 * READ_WITHIN_S)
 
-    async def wait_until(self, condition: Callable[[], bool]) -> None:
-        """Read new events without delay until `condition` holds, for at most READ_WITHIN_S seconds."""
-        deadline_s = time.monotonic() + READ_WITHIN_S
+    async def wait_until(self, condition: Callable[[], bool], within_s: float | None = None) -> None:
+        """Read new events without delay until `condition` holds, by default for at most READ_WITHIN_S seconds."""
+        deadline_s = time.monotonic() + (READ_WITHIN_S if within_s is None else within_s)
         while not condition() and time.monotonic() < deadline_s:
             for pipe in self._wakeup_pipes:
                 with suppress(OSError):  # the pipe is closed, or full because its log is not here or its reader hangs
@@ -202,12 +207,19 @@ class LogFollower:
         """Return why the read model may be more than a few seconds old, or None. Any thread may call this."""
         if not self._has_caught_up:
             return "the web server is still reading the log"
+        if self.positions.is_started:
+            return self.positions.why_not_recent()
         if self._config.logged.is_active:
             return self.primary.why_behind(self.history.seq)
         # Before the activation an interface has no key, so it cannot hear the primary.
         return (
             None if time.monotonic() - self._last_live_monotonic_s < FRESH_S else "the web server cannot read the log"
         )
+
+    def current_until_us(self) -> int:
+        """Return the wall-clock time up to which the read model is known to have every confirmed event."""
+        confirmed_at = self.positions.confirmed_at
+        return self.history.head.ts_us if confirmed_at is None else confirmed_at.wall_us
 
     def freshness(self) -> FollowerStatus:
         """Return how up to date the read model is."""
@@ -251,6 +263,11 @@ class LogFollower:
 
     # -- Methods that run in the event loop
 
+    async def _catch_up_to(self, position: Receipt, within_s: float) -> bool:
+        self.record_receipt(position)
+        await self.wait_until(lambda: self.history.seq >= position.seq, within_s)
+        return await self.batch_hash_at(position.seq) == position.hash
+
     def _on_reader_exit(self, name: str, error_text: str) -> None:
         self._errors_by_server[name] = error_text
         self._end_seq_by_server.pop(name, None)
@@ -277,6 +294,8 @@ class LogFollower:
         else:
             self._errors_by_server[name] = error_text
         self.has_caught_up()  # under steady writes, a later caller might never find all logs level
+        if self._has_caught_up and self.history.directory.format_level >= POSITIONS_LEVEL and not self._config.engine:
+            self.positions.start()
         if update.reaches_end and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:

@@ -14,6 +14,9 @@ from nodes.rooms.direct_client import DirectClient
 LEVEL_WITHIN_US: Final = 5_000_000
 """How far behind a primary an interface may be. It bounds how long a revoked grant can still read."""
 
+NO_PRIMARY: Final = "no primary can be reached"
+BEHIND: Final = "the log on this machine is behind the primary's"
+
 
 class PrimaryLink:
     """The client of the interface `name`. `client` is None until the interface has its key."""
@@ -41,7 +44,7 @@ class PrimaryLink:
             client.close()
 
     def why_behind(self, seq: int) -> str | None:
-        """Return why a read model that ends at event `seq` may be outdated, or None. Any thread may call this."""
+        """Return why a read model that ends at event `seq` may be outdated, judging by heartbeats, or None."""
         client = self.client
         if client is None:
             return f"there is no key for {self.principal} in {self._config.keys}"
@@ -49,8 +52,8 @@ class PrimaryLink:
         limit_us = max(LEVEL_WITHIN_US, 3_000 * self._config.timing.hb_interval_ms)
         position = client.first_position_after(read_clock().boot_us - limit_us)
         if position is None:
-            return "no primary can be reached"
-        return None if seq >= position else "the log on this machine is behind the primary's"
+            return NO_PRIMARY
+        return None if seq >= position else BEHIND
 
     def lacks_event(self, seq: int, since_us: int) -> bool:
         """Return whether a primary has reported, after the boot time `since_us`, that its log ends before `seq`."""

@@ -180,6 +180,7 @@ async def _read_events(call: Call, after_seq: int, limit: int) -> list[bytes]:
 def _check_access(call: Call) -> None:
     call.without_revoked_principals()
     call.api.require_current_data()
+    call.api.require_recent_confirmation()
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/events", list_events, errors=(409,), media_types=[EVENT_STREAM]),)

@@ -19,7 +19,8 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent_death import die_with_parent
-from ops.log.follow import GONE_MAX_S, CommittedEvent, LogTailer
+from ops.log.commit_points import CommittedEvent
+from ops.log.follow import GONE_MAX_S, LogTailer
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from tests.contract.chains import IDENTITY, chain
 

@@ -19,7 +19,7 @@ from es.log.base import LogWrite
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent_death import die_with_parent
-from ops.log.reader import last_common_seq, open_log_readonly
+from ops.log.reader import open_log_readonly, read_commit_points
 from tests.contract.chains import IDENTITY, chain
 from tests.process.running_cluster import environ
 from tests.unit.ops.command import REPOSITORY, aulario
@@ -196,5 +196,6 @@ def test_common_prefix_ends_where_a_log_ends_or_differs(
     for name, batches in (("a", chain(4)), ("b", other_batches)):
         with closing(LmdbLog.create(tmp_path / name, replace(IDENTITY, node=name))) as log:
             log.write(LogWrite(batches, commit_seq=min(3, 3 * len(batches))))
-    assert last_common_seq([tmp_path / "a", tmp_path / "b"]) == common_seq
-    assert last_common_seq([tmp_path / "b", tmp_path / "a"]) == common_seq
+    for names in ("ab", "ba"):
+        points = read_commit_points([tmp_path / name for name in names], has_every_log=True)
+        assert points == {tmp_path / "a": max(common_seq, 3), tmp_path / "b": common_seq}

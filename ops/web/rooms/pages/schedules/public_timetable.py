@@ -54,7 +54,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     def build_cached_route(path: str, view: ScheduleView) -> PageRoute:
         async def serve_cached_view(request: Request) -> Response:
             status = follower.freshness()
-            version = status.seq, status.is_live, time_zone.now().strftime("%F %R")
+            version = status.seq, status.is_live, follower.positions.failure, time_zone.now().strftime("%F %R")
             key = path, request.scope["query_string"], preferred_language(request)
             try:
                 return await cache.get(version, key, lambda: view(request, follower.history, map_builder, VISITORS))

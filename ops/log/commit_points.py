@@ -1,0 +1,71 @@
+"""Internal: decide up to which event a log is committed.
+
+A server replies first, and stores its commit point only with its next write or heartbeat. That point alone can
+therefore miss confirmed events.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from es.log.lmdb_log import LmdbLog
+from es.replication.metadata_keys import PROPOSED, REGISTER
+
+
+class CommittedEvent(NamedTuple):
+    """An event that is known to be committed, and the hex hash of its batch, as in a receipt."""
+
+    seq: int
+    hash: str
+
+
+def commit_points(
+    logs: Sequence[LmdbLog], receipts: Collection[CommittedEvent] = (), *, has_every_log: bool = False
+) -> list[int]:
+    """Return the last committed event of each log. Pass `has_every_log` if they are the logs of all servers.
+
+    The hash of a batch covers all earlier batches, so a log that has a receipt's hash is committed up to there.
+    """
+    points = [log.commit_seq() for log in logs]
+    proofs = list(receipts)
+    if has_every_log and (replicated := _last_replicated_event(logs, max(points))):
+        proofs.append(replicated)
+    for index, log in enumerate(logs):
+        for event in proofs:
+            if points[index] < event.seq <= log.head().seq:
+                stamp = log.stamp_at(event.seq)
+                if stamp is not None and stamp.hash.hex() == event.hash:
+                    points[index] = stamp.last_seq
+    return points
+
+
+def _last_replicated_event(logs: Sequence[LmdbLog], commit_seq: int) -> CommittedEvent | None:
+    """Return the last event from `commit_seq` on that every server has that could be the next primary."""
+    # The ends are read first, because a backup that joins later must have caught up with them (R4).
+    heads = [log.head() for log in logs]
+    members = _possible_primaries(logs) if len(set(heads)) > 1 else logs
+    seq = min(head.seq for log, head in zip(logs, heads, strict=True) if log in members)
+    while seq >= max(commit_seq, 1):
+        stamp, *others = (log.stamp_at(seq) for log in members)
+        if stamp is not None and all(other == stamp for other in others):
+            return CommittedEvent(seq, stamp.hash.hex())
+        seq = seq - 1 if stamp is None else stamp.first_seq - 1
+    return None
+
+
+def _possible_primaries(logs: Sequence[LmdbLog]) -> Sequence[LmdbLog]:
+    """Return the logs of the newest in-sync set, including a backup that the witness may have added to it (R10)."""
+    from es.replication.messages import unpack_register  # slow to import, and idle servers have equal logs
+
+    registers = [unpack_register(record) for log in logs if (record := log.record(REGISTER))]
+    proposals = [unpack_register(record) for log in logs if (record := log.record(PROPOSED))]
+    if not registers:
+        return logs
+    newest = max(registers, key=lambda register: register.epoch)
+    names = {member.node for member in newest.in_sync}
+    for proposal in proposals:
+        if proposal.epoch > newest.epoch:
+            names.update(member.node for member in proposal.in_sync)
+    members = [log for log in logs if log.identity.node in names]
+    return members if len(members) == len(names) else logs  # NATS is a member without a log here

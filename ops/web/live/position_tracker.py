@@ -1,0 +1,126 @@
+"""Internal: confirm with the primary that a web interface's read model is current."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Final
+
+from es.replication.clock_reading import ClockReading
+from nodes.config.cluster import ClusterConfig
+from nodes.keys.principals import Principal
+from nodes.keys.public_keys import KeysError
+from nodes.process.loop import read_clock
+from nodes.rooms.client.position import POLL_S, NoPosition, PositionClient
+from nodes.rooms.wire.messages import Receipt
+from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, NO_PRIMARY
+
+BACKGROUND_S: Final = 2.0
+"""The pause between questions while no reader asks. It leaves time for a failover within LEVEL_WITHIN_US."""
+
+RETRY_S: Final = 0.05
+
+
+class PositionTracker:
+    """Ask for the primary's position, one question at a time, between `start` and `stop`.
+
+    `catch_up(position, within_s)` reads the local logs, and returns whether the read model has reached the position.
+    Other threads may read the public attributes and call `why_not_recent`.
+    """
+
+    def __init__(
+        self, config: ClusterConfig, principal: Principal, catch_up: Callable[[Receipt, float], Awaitable[bool]]
+    ) -> None:
+        self._config, self._principal, self._catch_up = config, principal, catch_up
+        self._client: PositionClient | None = None
+        self._task: asyncio.Task[None] | None = None
+        self._is_wanted = asyncio.Event()
+        self._next_result: asyncio.Future[bool] | None = None
+        self.confirmed_at: ClockReading | None = None
+        """The read model has everything that was confirmed before this time."""
+        self.failure: str | None = None
+        """Why the last question failed, or None if it succeeded."""
+        self.primary_seq = 0
+
+    @property
+    def is_started(self) -> bool:
+        return self._task is not None
+
+    def start(self) -> None:
+        self._task = self._task or asyncio.create_task(self._ask_repeatedly())
+
+    async def stop(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+        self._disconnect()
+
+    async def confirm(self) -> bool:
+        """Wait until the read model has everything that was confirmed before this call, and return whether it has."""
+        if not self.is_started or self.failure is not None:
+            return False  # waiting would delay every request for as long as the outage lasts
+        # The answer to a question in flight may be older than the caller's last write, so callers share the next one.
+        result = self._next_result = self._next_result or asyncio.get_running_loop().create_future()
+        self._is_wanted.set()
+        await asyncio.wait([result], timeout=self._config.timing.position_wait_s)
+        if not result.done():
+            self.failure = NO_PRIMARY
+        return result.done() and result.result()
+
+    def why_not_recent(self) -> str | None:
+        """Return why the read model may be more than LEVEL_WITHIN_US old, or None."""
+        if self.confirmed_at is not None and read_clock().boot_us - self.confirmed_at.boot_us <= LEVEL_WITHIN_US:
+            return None
+        return self.failure or NO_PRIMARY
+
+    def _disconnect(self) -> None:
+        client, self._client = self._client, None
+        if client is not None:
+            client.close()
+
+    async def _ask_repeatedly(self) -> None:
+        while True:
+            result, self._next_result = self._next_result, None
+            self._is_wanted.clear()
+            asked_at, started_s = read_clock(), time.monotonic()
+            self.failure = await self._ask_and_catch_up(started_s + self._config.timing.position_wait_s)
+            if self.failure is None:
+                self.confirmed_at = asked_at
+            if result is not None:
+                result.set_result(self.failure is None)
+            pause_s = RETRY_S if self.failure else started_s + BACKGROUND_S - time.monotonic()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause_s):
+                    await self._is_wanted.wait()
+
+    async def _ask_and_catch_up(self, deadline_s: float) -> str | None:
+        """Return why the read model could not be confirmed, or None."""
+        try:
+            client = self._client = self._client or PositionClient(self._config, self._principal)
+            client.ask(deadline_s)
+            while (position := client.poll()) is None:
+                await _wait_until_readable(client.descriptors)
+        except KeysError:
+            return f"there is no key for {self._principal} in {self._config.keys}"
+        except NoPosition:
+            return NO_PRIMARY
+        except Exception as error:  # noqa: BLE001 - the questions must resume, for example once descriptors are free
+            self._disconnect()
+            return f"could not ask the primary: {error}"
+        self.primary_seq = position.seq
+        return None if await self._catch_up(position, deadline_s - time.monotonic()) else BEHIND
+
+
+async def _wait_until_readable(descriptors: list[int]) -> None:
+    loop, is_due = asyncio.get_running_loop(), asyncio.Event()
+    timer = loop.call_later(POLL_S, is_due.set)
+    for descriptor in descriptors:
+        loop.add_reader(descriptor, is_due.set)
+    try:
+        await is_due.wait()
+    finally:
+        timer.cancel()
+        for descriptor in descriptors:
+            loop.remove_reader(descriptor)
