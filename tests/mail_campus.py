@@ -8,12 +8,12 @@ from uuid import uuid4
 
 from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import RulesRequest
-from nodes.transport.sockets import context
 from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
-from ops.services.server_requests import OPERATOR, ask_primary
 from projections.rooms.commands import Answer, Proposal, Reserve
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.requirements import Requirements
@@ -43,8 +43,7 @@ class MailCampus:
         return process.stdout
 
     def send(self, request, key=OPERATOR):
-        with context() as sockets:
-            return ask_primary(self.cluster.config, request, key, sockets)[0]
+        return Sender(self.cluster.config).send(request, key)
 
     def open_term(self, term, rooms=("Ceiba", "Nogal")):
         """Open a term. Terms with overlapping dates share rooms by name, so each test needs other names."""

@@ -122,6 +122,7 @@ MOVED: Final = {
     "nodes.rooms.clients.unknown_key_probe": "nodes.rooms.clients.key_rejection_check",
     "nodes.rooms.clients.watch": "nodes.rooms.clients.auth_monitor",
     "nodes.rooms.cluster_keys": "nodes.rooms.key_provisioning",
+    "nodes.rooms.direct_client": "nodes.rooms.client.direct",
     "nodes.rooms.faculty.lbb_pattern": "nodes.rooms.faculty.broker_pattern",
     "nodes.rooms.faculty.past": "nodes.rooms.faculty.finished_transactions",
     "nodes.rooms.faculty.program_backlogs": "nodes.rooms.faculty.program_queues",

@@ -14,10 +14,14 @@ from nodes.keys import principals
 from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 
 __all__ = [
-    "KINDS", "REQUESTER", "WITNESS", "Principal", "faculty", "principal", "program", "program_id_of", "server", "web",
+    "KINDS", "OPERATOR", "REQUESTER", "WITNESS", "Principal",
+    "faculty", "principal", "program", "program_id_of", "server", "web",
 ]  # fmt: skip
 
 EVERY_PROGRAM: Final = "*"
+
+OPERATOR: Final = Principal("operator", "local")
+"""The default principal for commands run on this machine. `init` and `up` create its keys."""
 
 REQUESTER: Final = Principal("requester")
 """The role of a person who may only ask for rooms. It has no key, so it is not among KINDS."""

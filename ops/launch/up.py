@@ -19,6 +19,7 @@ from nodes.keys.public_keys import KeysError
 from nodes.process.parent_death import die_with_parent
 from nodes.process.service import is_journal
 from nodes.rooms.catalog_file import cell_format_note, describe_reserved_rooms_column, format_catalog_csv
+from nodes.rooms.principals import OPERATOR
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
 from ops.cluster.prometheus.command import PROGRAM, find_prometheus, is_ready, prometheus_url
@@ -41,7 +42,7 @@ from ops.launch.console import print_ready_cluster, print_started_machine, warn
 from ops.launch.event_monitor import EventMonitor
 from ops.rooms.options.import_files import load_faculty_names, room_list_options
 from ops.services.logged_settings import fetch_logged_settings, ignored_term_warning
-from ops.services.server_requests import OPERATOR, send_directory_change
+from ops.services.server_requests import send_directory_change
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text

@@ -16,7 +16,7 @@ from nodes.keys.public_keys import allowed_directory, file_name
 from nodes.keys.secret_keys import load_secret
 from nodes.process.version import version
 from nodes.rooms import principals
-from nodes.rooms.direct_client import DirectClient
+from nodes.rooms.client.direct import DirectClient
 from nodes.rooms.key_provisioning import web_principals
 from nodes.rooms.principals import Principal
 from ops.cluster.status_polling import fetch_status, urls_by_process_name

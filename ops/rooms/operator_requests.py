@@ -10,12 +10,13 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import wire
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
+from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
-from nodes.rooms.principals import Principal
+from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.schema import (
     NOT_ACTIVE,
     UNKNOWN,
@@ -33,10 +34,8 @@ from nodes.rooms.wire.schema import (
     fields_of,
 )
 from nodes.transport.authorization import REQUESTS
-from nodes.transport.sockets import context
 from ops.cluster.keys import parse_principal
-from ops.services.server_requests import OPERATOR as OPERATOR
-from ops.services.server_requests import ask_primary, exit_status_of, ignored_start_date_warning
+from ops.services.server_requests import exit_status_of, ignored_start_date_warning
 from ops.terminal.exit_codes import INTERRUPTED, OK
 from ops.terminal.options import require_valid_name, unreachable_cluster_advice
 from ops.terminal.output import JSON, format_count, format_receipt, print_json, printable_text
@@ -93,10 +92,10 @@ def send_and_print_reply(
     `details_of` is called with the receipt if the request succeeds, and `explain` with the reply if it does not.
     """
     interrupt_on_signals()
-    start_s = time.monotonic()
+    sender, start_s = Sender(config), time.monotonic()
     try:
-        answer, elapsed_us = _send_timed_request(config, request, principal)
-        exit_code = _exit_code(answer)
+        answer = sender.send(request, principal)
+        elapsed_us, exit_code = sender.elapsed_us, _exit_code(answer)
     except KeyboardInterrupt:
         answer = Res(request.transaction_id, UNKNOWN, None, "interrupted while waiting for the servers")
         elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
@@ -125,12 +124,6 @@ def send_and_print_reply(
     if isinstance(request, OpenRequest) and isinstance(answer, Res) and answer.code == NOT_FREE:
         click.echo('note: if that room was only renamed in the file, add --renamed "OLD=NEW"', err=True)
     raise click.exceptions.Exit(exit_code)
-
-
-def _send_timed_request(config: ClusterConfig, request: _Request, principal: Principal) -> tuple[RegistrarAnswer, int]:
-    """Return the servers' reply and the elapsed time in µs."""
-    with defer_interrupts(), context() as sockets:
-        return ask_primary(config, request, principal, sockets)
 
 
 def validate_request(request: _Request, principal: Principal) -> None:

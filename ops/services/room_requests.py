@@ -8,15 +8,13 @@ from uuid import NAMESPACE_OID, uuid5
 
 from es.name_validation import find_name_error
 from nodes.config.cluster import ClusterConfig
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import UNKNOWN as UNKNOWN_STATUS
 from nodes.rooms.wire.schema import PlacementsRequest, RegistrarAnswer, Res
-from nodes.transport.sockets import Context, context
-from ops.services.sender import Sender
-from ops.services.server_requests import ask_primary, with_attribution
 from ops.text.reasons import OTHER_ROOM
 from projections.rooms import commands
-from projections.rooms.commands import Answer, Change, Proposal, Reserve
+from projections.rooms.commands import Answer, Change, Reserve
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
@@ -113,29 +111,26 @@ def _check_other_room(booking: Booking, role: Principal, room: str) -> None:
         raise InvalidAnswer(commands.NOT_FREE, f"room {room} is not free at these times; choose another room")
 
 
-def send_answers(config: ClusterConfig, sender: Sender, planned: Sequence[PlannedAnswer]) -> list[AnswerResult]:
+def send_answers(sender: Sender, planned: Sequence[PlannedAnswer]) -> list[AnswerResult]:
     """Send answers one by one, and return a result for each. Raises KeysError."""
     results: list[AnswerResult] = []
-    with context() as sockets:
-        for each in planned:
-            # Without a primary, every further answer would wait for its own timeout.
-            if results and results[-1].outcome == UNKNOWN:
-                reply = Res(each.answer.transaction_id, UNKNOWN_STATUS, reason="not sent, because no primary answered")
-                results.append(AnswerResult(each, UNKNOWN, reply))
-            else:
-                results.append(_send_answer(config, sender, each, sockets))
+    for each in planned:
+        # Without a primary, every further answer would wait for its own timeout.
+        if results and results[-1].outcome == UNKNOWN:
+            reply = Res(each.answer.transaction_id, UNKNOWN_STATUS, reason="not sent, because no primary answered")
+            results.append(AnswerResult(each, UNKNOWN, reply))
+        else:
+            results.append(_send_answer(sender, each))
     return results
 
 
-def _send_answer(config: ClusterConfig, sender: Sender, planned: PlannedAnswer, sockets: Context) -> AnswerResult:
-    key, attribution = sender.key_principal_for(planned.role), sender.attribution_for_role(planned.role)
-    reply, _ = ask_primary(config, with_attribution(planned.answer, attribution), key, sockets)
-    assert not isinstance(reply, Proposal), "an answer ends a proposal"
+def _send_answer(sender: Sender, planned: PlannedAnswer) -> AnswerResult:
+    reply = sender.send(planned.answer, planned.role)
     if reply.status in (UNKNOWN_STATUS, commands.UNAVAILABLE):
         return AnswerResult(planned, UNKNOWN, reply)
     if reply.status != commands.ACCEPTED:
         return AnswerResult(planned, _OUTCOME_BY_CODE.get(reply.code or "", REFUSED), reply)
     if planned.move is None:
         return AnswerResult(planned, APPROVED, reply)
-    move_reply, _ = ask_primary(config, with_attribution(planned.move, attribution), key, sockets)
+    move_reply = sender.send(planned.move, planned.role)
     return AnswerResult(planned, APPROVED_NOT_MOVED if isinstance(move_reply, Res) else APPROVED, move_reply)

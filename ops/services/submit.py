@@ -1,21 +1,13 @@
-"""Submit one request to a faculty, and detect requirements that an older version ignored."""
+"""Detect requirements that an older version ignored."""
 
 from __future__ import annotations
 
 from typing import Final
 
-from nodes.rooms import principals
-from nodes.rooms.clients.interrupts import defer_interrupts
-from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
-from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Context, SocketSecurity
+from nodes.rooms.wire.schema import ProgramRequest, Res
 from projections.rooms.commands import Proposal
 from projections.rooms.domain.requirements import ANY, Requirements
-
-ANSWER_SLACK_US: Final = 2_000_000
-"""How much longer a program waits than its faculty's own timeout."""
 
 FOR_WHOLE_WEEK: Final = "note: an older faculty or server handled this request: the rooms are taken for the whole week"
 NOT_LOOKED_AT: Final = "note: an older faculty or server handled this request: it ignored seats and labels"
@@ -28,31 +20,6 @@ _IGNORED_EFFECTS: Final = {
     "term_start": "the first day of the term was not recorded",
 }
 """What it means for a request that an older process ignored one of its fields."""
-
-
-def ask_faculty(
-    requested: ProgramRequest,
-    faculty_id: int,
-    endpoint: str,
-    answer_ms: int,
-    security: SocketSecurity,
-    sockets: Context,
-) -> tuple[Res, int]:
-    """Send a request to a faculty; return the result and the elapsed time in µs. A timeout yields status UNKNOWN."""
-    limit = AdaptiveTimeout(max_us=answer_ms * 1_000 + ANSWER_SLACK_US)
-    with defer_interrupts():
-        reply = ask(
-            principals.faculty(faculty_id),
-            endpoint,
-            requested,
-            limit,
-            context=sockets,
-            security=security,
-            encoding=Encoding.JSON,
-        )
-    if isinstance(reply, NoAnswer):
-        return Res(reply.transaction_id, UNKNOWN, None, f"no response from {endpoint}"), reply.elapsed_us
-    return reply.res, reply.elapsed_us
 
 
 def were_hours_ignored(requested_requirements: Requirements | None, grant: Requirements | None) -> bool:

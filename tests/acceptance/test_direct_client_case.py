@@ -6,10 +6,10 @@ from queue import SimpleQueue
 
 import pytest
 
-from nodes.rooms.direct_client import DirectClient, Submission
+from nodes.rooms.client.direct import DirectClient, Submission
+from nodes.rooms.client.request_lists import send_in_order
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.services.imports.direct_requests import send_in_order
-from ops.services.server_requests import OPERATOR
 from tests.process.running_cluster import WITHIN_S
 
 

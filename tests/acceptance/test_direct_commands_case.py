@@ -10,7 +10,7 @@ import pytest
 
 from nodes.config.file import render_toml
 from nodes.keys.secret_keys import secret_path
-from ops.services.server_requests import OPERATOR
+from nodes.rooms.principals import OPERATOR
 from tests.process.running_cluster import aulario, metrics
 
 ANA = {"SUDO_USER": "ana"}
@@ -66,7 +66,7 @@ def test_request_goes_to_the_primary_only_if_its_faculty_is_unreachable(running,
     command = "request", "Acoustics", 1, 0, "--transaction-id", term
     second = run(cut_off, *command)
     assert second.returncode == 0, second.stdout
-    assert f"could not connect to faculty 1 at {cut_off.faculty(1).endpoint}; sending straight" in second.stderr
+    assert f"could not connect to faculty 1 at {cut_off.faculty(1).endpoint}; sent straight" in second.stderr
     assert set(booked_by(running, term)) == {None, "ana"}
     assert direct_results(running) == before + 1
     retry = run(machine, *command)
@@ -132,13 +132,17 @@ def test_revoked_operators_key_is_not_used(run, cut_off):
     assert (request.returncode, json.loads(request.stdout)["code"]) == (3, "NOT_REACHED")
 
 
-def test_import_uses_the_faculty_if_no_heartbeat_arrives(running, term, run, machine, courses):
+@pytest.mark.parametrize("hears_backup", [False, True])
+def test_import_finds_the_primary_without_its_heartbeats(running, term, run, cut_off, courses, hears_backup):
     servers = []
     with ExitStack() as stack:
-        for server in machine.servers:
+        for server in cut_off.servers:
+            if hears_backup and server.name != running.active()["name"]:
+                servers.append(server)
+                continue
             unused_socket = stack.enter_context(socket.socket())
             unused_socket.bind(("127.0.0.1", 0))
             servers.append(replace(server, heartbeats=f"tcp://127.0.0.1:{unused_socket.getsockname()[1]}"))
-        result = run(replace(machine, servers=tuple(servers)), "import", courses, "--yes")
-    assert (result.returncode, "trying the faculties" in result.stderr) == (0, True), result.stderr
-    assert booked_by(running, term) == [None, None]
+        result = run(replace(cut_off, servers=tuple(servers)), "import", courses, "--yes")
+    assert result.returncode == 0, result.stderr
+    assert booked_by(running, term) == ["ana", "ana"]

@@ -6,10 +6,9 @@ from uuid import uuid4
 
 import pytest
 
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import CloseRequest, DatesRequest, OpenRequest
-from nodes.transport.sockets import context
-from ops.rooms.operator_requests import OPERATOR
-from ops.services.server_requests import ask_primary
 from projections.rooms.domain.catalog import CLASSROOM, Room
 
 ROOMS = (Room("A-1", CLASSROOM, "A", 30), Room("A-2", CLASSROOM, "A", 40), Room("A-3", CLASSROOM, "A", 60, ("pc",)))
@@ -59,10 +58,9 @@ class Writer:
 
 def open_term(api, term):
     opening = OpenRequest(str(uuid4()), term, ROOMS), DatesRequest(str(uuid4()), term, "2026-08-31", "2026-12-18")
-    with context() as sockets:
-        for request in opening:
-            reply, _ = ask_primary(api.cluster.config, request, OPERATOR, sockets)
-            assert reply.receipt is not None, reply
+    for request in opening:
+        reply = Sender(api.cluster.config).send(request, OPERATOR)
+        assert reply.receipt is not None, reply
     api.wait_for_newest_event()
 
 
@@ -70,5 +68,5 @@ def open_term(api, term):
 def writer(api, term):
     open_term(api, term)
     yield Writer(api, term)
-    with context() as sockets:  # the next test's term has the same dates, and would share these rooms
-        ask_primary(api.cluster.config, CloseRequest(str(uuid4()), term), OPERATOR, sockets)
+    # The next test's term has the same dates, and would share these rooms
+    Sender(api.cluster.config).send(CloseRequest(str(uuid4()), term), OPERATOR)

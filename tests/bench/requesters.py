@@ -16,11 +16,10 @@ import click
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms import principals
-from nodes.transport.sockets import Context, context
+from nodes.rooms.client.sender import Sender
 from ops.cluster.status_polling import fetch_status
 from ops.lab.report.resource_usage import cpu_time_s
 from ops.services.room_requests import build_room_request
-from ops.services.server_requests import ask_primary
 from projections.rooms.commands import Proposal
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Room
@@ -50,19 +49,15 @@ def measure(requesters: int, pending: int) -> None:
             site = Site(running)
             site.wait_until_ready()
             open_term(site)
-            with context() as sockets, ThreadPoolExecutor(8) as pool:
-                send = partial(
-                    _send_request, running.config, sockets, AllowListWatcher(running.config.keys), requesters
-                )
+            with ThreadPoolExecutor(8) as pool:
+                send = partial(_send_request, running.config, AllowListWatcher(running.config.keys), requesters)
                 held = sum(pool.map(send, range(pending)))
             site.run("term", "rules", TERM, "--pending-max", 1_000)  # for the requests below
             click.echo(f"{held} of {pending} requests by {requesters} requesters are pending")
             _measure_pages(site)
 
 
-def _send_request(
-    config: ClusterConfig, sockets: Context, allow_list: AllowListWatcher, requesters: int, number: int
-) -> bool:
+def _send_request(config: ClusterConfig, allow_list: AllowListWatcher, requesters: int, number: int) -> bool:
     """Ask for a room as the web interface does for a user of the proxy. Return whether the request is pending."""
     slot, room_index = divmod(number, ROOMS)
     workday, hour_index = divmod(slot, len(HOURS))
@@ -72,7 +67,7 @@ def _send_request(
     request = build_room_request(config, 1 + number % 2, TERM, room, f"Talk {number}", requirements, f"r{number}")
     person = Attribution(f"user{number % requesters}@example.edu", PROXY, role=str(principals.REQUESTER))
     web_key = principals.web(config.servers[0].name)
-    reply, _ = ask_primary(config, request._replace(attribution=person), web_key, sockets, allow_list)
+    reply = Sender(config, allow_list=allow_list).send(request._replace(attribution=person), web_key)
     return isinstance(reply, Proposal)
 
 

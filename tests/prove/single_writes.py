@@ -8,14 +8,11 @@ import time
 from typing import Final
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.schema import ProgramRequest
-from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, context
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.scratch_directory import scratch_directory
 from ops.log.update_stream import POLL_S
-from ops.services.submit import ask_faculty
 from projections.rooms.commands import ACCEPTED
 from tests.api.client import Api, running_api
 from tests.process.running_cluster import wait_for
@@ -34,13 +31,12 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
     with (
         scratch_directory("writes") as scratch,
         running_api(scratch.path / "c", "--faculties", 1, "--profile", "slow") as api,
-        context() as sockets,
     ):
         config = api.cluster.config
         for number in range(count):
             time.sleep(pauses.uniform(0, POLL_S))  # so that writes meet every phase of the followers' polling
             transaction_id, term = f"write-{number}", f"term-{number // REQUESTS_PER_TERM}"
-            _confirm(config, ProgramRequest("Algebra", 1, 0, term, transaction_id), sockets)
+            _confirm(config, ProgramRequest("Algebra", 1, 0, term, transaction_id))
             delay_s = _time_until_visible(api, transaction_id)
             if delay_s is None:
                 message = f"the API did not show {transaction_id} within {VISIBLE_WITHIN_S:g} s of its confirmation"
@@ -54,12 +50,11 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
     return RunSeriesSummary("single_writes", count, tuple(failures), time.monotonic() - began_s, details)
 
 
-def _confirm(config: ClusterConfig, request: ProgramRequest, sockets: Context) -> None:
+def _confirm(config: ClusterConfig, request: ProgramRequest) -> None:
     """Send a request to the faculty directly, so that the web process learns of it only from the logs."""
-    security, endpoint = security_of(config, principals.program(1)), config.faculty(1).endpoint
 
     def is_accepted() -> bool:
-        result, _ = ask_faculty(request, 1, endpoint, config.timing.answer_ms, security, sockets)
+        result = Sender(config).request_rooms(1, request)
         return result.status == ACCEPTED
 
     wait_for(is_accepted, f"the confirmation of {request.transaction_id}")

@@ -35,7 +35,6 @@ from nodes.replication import witness
 from nodes.replication.datadir import create_data_directories
 from nodes.rooms.faculty import process as faculty
 from nodes.rooms.server import process as server
-from nodes.transport import sockets
 from ops.cluster.listen_address import open_listeners
 from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
 from ops.config.application_lookup import initial_principals
@@ -44,7 +43,6 @@ from ops.config.web_address import local_web_interface, web_base_url
 from ops.lab.scratch_directory import find_free_base_port
 from ops.terminal.time_zone import configured_zone, set_display_zone
 from ops.web import process as web
-from ops.web.actions import commands
 from ops.web.live import log_follower
 from ops.web.rooms import app as rooms_app
 from tests.inherited_logs import closing_logs_in_children
@@ -220,9 +218,6 @@ def _patient_pages() -> Iterator[None]:
         # A page normally waits only a few seconds for the result of a write, so load could change what it shows.
         patch.setattr(rooms_app, "CommandSender", partial(rooms_app.CommandSender, wait_s=WITHIN_S / 2))
         patch.setattr(log_follower, "READ_WITHIN_S", WITHIN_S / 2)
-        # The web server leaves its ZeroMQ contexts to the end of the process.
-        contexts = stack.enter_context(ExitStack())
-        patch.setattr(commands, "context", lambda: contexts.enter_context(sockets.context()))
         yield
 
 

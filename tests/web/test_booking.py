@@ -7,11 +7,8 @@ from copy import copy
 import pytest
 from playwright.sync_api import expect
 
-from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.schema import ProgramRequest
-from nodes.transport.curve import security_of
-from nodes.transport.sockets import context
-from ops.services.submit import ask_faculty
 from projections.rooms.domain.requirements import Requirements
 from tests.web.client import Client
 from tests.web.site import Site
@@ -112,9 +109,7 @@ def test_event_keeps_its_room_against_a_rival_and_is_moved_by_a_closure(site, br
     # What a second form sends if it checked the room just before the first one booked it.
     config, requirements = site.cluster.config, Requirements(dates=(("2026-10-22", 14 * 60, 15 * 60),))
     rival = ProgramRequest("Tarde", 1, 0, None, "late", fit=requirements, planned="B03-C01", planned_only=True)
-    endpoint, security = config.faculty(1).endpoint, security_of(config, principals.program(1))
-    with context() as sockets:
-        response, _ = ask_faculty(rival, 1, endpoint, config.timing.answer_ms, security, sockets)
+    response = Sender(config).request_rooms(1, rival)
     assert (response.code, response.receipt) == ("NOT_FREE", None)
 
     site.run("room", "close", "B03-C01", "--on", "2026-10-22", "--reason", "leak", "--move")

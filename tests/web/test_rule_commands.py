@@ -8,11 +8,8 @@ from uuid import uuid4
 import pytest
 
 from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.schema import ProgramRequest
-from nodes.transport.curve import security_of
-from nodes.transport.sockets import context
-from ops.services.server_requests import ask_primary
-from ops.services.submit import ask_faculty
 from projections.rooms.commands import Proposal, Reserve
 from projections.rooms.domain.attribution import PROXY, Attribution
 from tests.unit.rooms.ruled_campus import on, weekly
@@ -37,8 +34,7 @@ def ask(site, term, title, day=19, name="eva"):
     requirements = on(f"2031-03-{day} 10:00-12:00", seats=20)
     request = Reserve(str(uuid4()), 1, "F", 0, title, term, 1, 0, fit=requirements, planned=f"{term}-one", by_name=True)
     request = request._replace(attribution=Attribution(name, PROXY, role="requester"))
-    with context() as sockets:
-        return ask_primary(site.cluster.config, request, principals.web("a"), sockets)[0]
+    return Sender(site.cluster.config).send(request, principals.web("a"))
 
 
 def pending(site, term):
@@ -64,9 +60,7 @@ def test_rules_are_printed_and_changed_one_by_one(site, ruled_term):
 def test_an_operator_s_command_is_exempt_but_a_program_is_not(site, ruled_term):
     config = site.cluster.config
     request = ProgramRequest("Night school", 1, 0, ruled_term, fit=weekly("MO 21:00-23:00"))
-    security, endpoint = security_of(config, principals.program(1)), config.faculty(1).endpoint
-    with context() as sockets:
-        refusal, _ = ask_faculty(request, 1, endpoint, config.timing.answer_ms, security, sockets)
+    refusal = Sender(config).request_rooms(1, request)
     assert (refusal.code, refusal.reason.code) == ("RULE_VIOLATION", "OUTSIDE_HOURS")
     options = "--faculty", 1, "--term", ruled_term, "--when", "Mo 21-23", "--whole-term"
     [result] = site.rows("request", "Night school", 1, 0, *options)

@@ -10,6 +10,7 @@ from es.log.lmdb_log import has_log
 from nodes.config.cluster import ROOMS, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import is_principal_revoked
+from nodes.rooms.client.account import invoking_user_name
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
@@ -20,7 +21,6 @@ from ops.log.log_source import (
 )
 from ops.log.reader import path_for_crash_message, replay_committed_events
 from ops.log.subprocess_reader import call_in_child_process
-from ops.terminal.account import invoking_user_name
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.wrapping import echo
 from projections.rooms.directory.state import Directory

@@ -3,27 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 from uuid import uuid4
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
-from nodes.rooms.clients.operator_client import NoReply, ask_servers
-from nodes.rooms.principals import Principal
+from nodes.rooms.client.routing import Caller
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import DirectoryRequest, Receipt
-from nodes.rooms.wire.schema import Res
-from nodes.transport import sockets
-from nodes.transport.curve import security_of
+from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.cluster.grants.model import AccessGrant, ChangeRejected, GrantRefused, NoPrimary
 from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE
 from projections.rooms.directory import events, grants
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
-
-_LOCAL_OPERATOR: Final = Principal("operator", "local")
 
 
 class GrantLog:
@@ -123,26 +119,19 @@ class GrantLog:
         return self._send_change_to_primary(events.KeyRevoked(str(owner), fingerprint), None)
 
     def _send_change_to_primary(self, change: events.DirectoryChange, by: Attribution | None) -> bool:
-        config, sender = self._config, principals.web(self._machine_name)
-        if config.security == CURVE and not has_secret(config.keys, sender):
-            sender = _LOCAL_OPERATOR
+        config, key = self._config, principals.web(self._machine_name)
+        if config.security == CURVE and not has_secret(config.keys, key):
+            key = OPERATOR
         try:
-            security = security_of(config, sender)
+            answer = Sender(config, Caller()).send(DirectoryRequest(str(uuid4()), change, by or self.user), key)
         except KeysError:
             return False
-        request = DirectoryRequest(str(uuid4()), change, by or self.user)
-        servers = {server.name: server.requests for server in config.servers}
-        with sockets.context() as context:
-            reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=context, security=security)
-        if isinstance(reply, NoReply):
-            return False
-        answer = reply.answer
         assert isinstance(answer, Res), "only a request about a term gets another reply"
         if answer.status == ACCEPTED:
             if answer.receipt is not None:
                 self.wait_for_receipt(answer.receipt)
             return True
-        if answer.status == UNAVAILABLE and answer.code != LIMIT_REACHED:
+        if answer.status in (UNKNOWN, UNAVAILABLE) and answer.code != LIMIT_REACHED:
             return False
         if answer.code == INVALID_GRANT and by is not None and by.grant_id:
             raise GrantRefused(answer.reason)

@@ -6,21 +6,19 @@ from collections.abc import Sequence
 from typing import Final
 
 from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.interrupts import defer_interrupts
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res
-from nodes.transport.curve import security_of
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.tour.term import RULES, InventedSection, InventedTerm
 from ops.services.room_requests import build_room_request
-from ops.services.server_requests import ask_primary
-from ops.services.submit import ask_faculty
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from projections.rooms.commands import ACCEPTED, DENIED, Reserve
 from projections.rooms.domain.attribution import PROXY, Attribution
 
-OPERATOR: Final = principals.principal("operator:local")
 IN_FLIGHT_MAX: Final = 50
 
 
@@ -30,6 +28,7 @@ class TourClient:
     def __init__(self, driver: LoadDriver) -> None:
         self._load_driver = driver
         self._config = driver.config
+        self._sender = Sender(driver.config)
 
     def populate_term(self, term: InventedTerm) -> int:
         """Open the term and fill it. Return the number of the closure's event. Raise `CommandExit` on failure."""
@@ -44,14 +43,10 @@ class TourClient:
 
     def send(self, faculty_id: int, message: ProgramRequest | Reserve | ReleaseRequest) -> None:
         """Send a message of a faculty or its program, and wait for the reply or a timeout. Replies are not kept."""
-        config, sockets = self._config, self._load_driver.sockets
         if isinstance(message, ProgramRequest):
-            security = security_of(config, principals.program(faculty_id))
-            endpoint = config.faculty(faculty_id).endpoint
-            ask_faculty(message, faculty_id, endpoint, config.timing.answer_ms, security, sockets)
+            self._sender.request_rooms(faculty_id, message)
         else:
-            with defer_interrupts():
-                ask_primary(config, message, principals.faculty(faculty_id), sockets)
+            self._sender.send(message, principals.faculty(faculty_id))
 
     def _request_sections(self, sections: Sequence[InventedSection], expected_status: str) -> None:
         """Request rooms concurrently. The order does not matter, because every section names its planned room."""
@@ -68,14 +63,12 @@ class TourClient:
         for requester, faculty_id, title, room, requirements in term.pending_requests():
             request = build_room_request(config, faculty_id, term.name, room, title, requirements, requester)
             request = request._replace(attribution=Attribution(requester, PROXY, role=str(principals.REQUESTER)))
-            with defer_interrupts():
-                reply, _ = ask_primary(config, request, web_key, self._load_driver.sockets)
+            reply = self._sender.send(request, web_key)
             if isinstance(reply, Res):
                 raise _term_loading_error(reply.reason or reply.status)
 
     def _send_term_change(self, request: DatesRequest | PlacementsRequest | RulesRequest) -> int:
-        with defer_interrupts():
-            reply, _ = ask_primary(self._config, request, OPERATOR, self._load_driver.sockets)
+        reply = self._sender.send(request, OPERATOR)
         if isinstance(reply, Res):
             raise _term_loading_error(reply.reason or reply.status)
         assert reply.receipt is not None, "every request changes the term"

@@ -8,6 +8,7 @@ from uuid import uuid4
 
 import click
 
+from nodes.rooms.principals import OPERATOR
 from ops.cluster.keys import parse_principal
 from ops.rooms.correction_submission import (
     ENGLISH,
@@ -17,7 +18,6 @@ from ops.rooms.correction_submission import (
     retry_options,
     submit_correction,
 )
-from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.booking_times import parse_dates_option
 from ops.rooms.options.correction_scope import ScopeOptions
 from ops.rooms.options.meeting_times import parse_hours_option, parse_weeks_option

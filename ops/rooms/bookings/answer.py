@@ -8,15 +8,14 @@ from typing import Any, Final
 
 import click
 
-from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
-from nodes.rooms.principals import Principal
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.schema import Res
 from ops.cluster.keys import parse_principal
 from ops.log.most_recent_log import query_current_log
-from ops.rooms.operator_requests import OPERATOR
 from ops.services import room_requests
 from ops.services.room_requests import AnswerResult, InvalidAnswer, PlannedAnswer, plan_answer, send_answers
-from ops.services.sender import Sender
 from ops.terminal.exit_codes import OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, unreachable_cluster_advice
 from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable_text
@@ -106,8 +105,7 @@ def _answer(
 
     answers, rows = zip(*query_current_log(cluster, RequestHistory(), plan_answers), strict=True)
     interrupt_on_signals()
-    with defer_interrupts():
-        results = send_answers(cluster.load_configuration(), Sender(principal), answers)
+    results = send_answers(Sender(cluster.load_configuration()), answers)
     for row, result in zip(rows, results, strict=True):
         row.update(outcome=result.outcome, detail=_describe_result(result))
     print_rows(rows, COLUMNS, output)

@@ -13,15 +13,17 @@ import click
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
+from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
-from nodes.rooms.clients.interrupts import defer_interrupts, interrupt_on_signals
+from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fields_of
-from nodes.transport.sockets import context
+from nodes.transport.curve import CurveSecurity
 from ops.rooms.bookings.request_aliases import RequestCommand
 from ops.rooms.bookings.request_prompts import resolve_mistake_warning
-from ops.rooms.bookings.request_sending import RequestSender
+from ops.rooms.bookings.similar_names import refuse_similar_name
 from ops.rooms.options.request_options import DayOptions, RequestOptions
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times
@@ -144,23 +146,26 @@ def _submit_request(
             raise click.UsageError("--review requires a terminal")
         program_id = look_up_program_id(cluster, faculty_id, request.program)
     cluster_flags = cluster.cluster_flag
-    sender = RequestSender(cluster, config, faculty_id)
+    sender, check_name = Sender.for_command(config), partial(refuse_similar_name, cluster, config, faculty_id)
+    _require_faculty(sender, faculty_id, cluster_flags)
     interrupt_on_signals()
     start_s = time.monotonic()
     next_request: ProgramRequest | None = request
     try:
-        with defer_interrupts(), context() as sockets:
-            while next_request is not None:
-                request = next_request
-                if review:
-                    response, elapsed_us = review_proposal(config, faculty_id, program_id, request, sockets)
-                else:
-                    response, elapsed_us = sender.send(request, sockets)
-                next_request = resolve_mistake_warning(request, response)
-        exit_code = _exit_code(response)
+        while next_request is not None:
+            request = next_request
+            if review:
+                response = review_proposal(sender, faculty_id, program_id, request)
+            else:
+                response = sender.request_rooms(faculty_id, request, check_name)
+            next_request = resolve_mistake_warning(request, response)
+        elapsed_us, exit_code = sender.elapsed_us, _exit_code(response)
     except KeyboardInterrupt:
         response = Res(request.transaction_id or "", UNKNOWN, None, "interrupted while waiting for the faculty")
         elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
+    if sender.was_faculty_unreachable:
+        problem = f"could not connect to faculty {faculty_id} at {config.faculty(faculty_id).endpoint}"
+        echo(f"note: {problem}; sent straight to the primary", err=True)
     elapsed_ms = round(elapsed_us / 1_000, 1)
     retry_command = _retry_command(request, config.current_term, faculty_id, cluster_flags)
     outcome = f"the outcome is {response.status}; retry with the same id to get the result: {retry_command}"
@@ -185,6 +190,16 @@ def _submit_request(
     if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
         echo(note, err=True)
     raise click.exceptions.Exit(exit_code)
+
+
+def _require_faculty(sender: Sender, faculty_id: int, cluster_flags: str) -> None:
+    """Raise ConfigError if there is no such faculty, or CommandExit if its process has no allowed key."""
+    if faculty_id in sender.config.logged.faculties:
+        return
+    security = sender.security(principals.program(sender.config.faculty(faculty_id).id))
+    if isinstance(security, CurveSecurity) and security.allow_list.newest(principals.faculty(faculty_id)) is None:
+        no_key = f"no key of faculty:{faculty_id} is allowed in {sender.config.keys}"
+        raise CommandExit(f"{no_key}, so the request was not sent; see aulario keys list {cluster_flags}", UNREACHABLE)
 
 
 def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, response: Res) -> str:

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import click
 
+from nodes.rooms.client.account import invoking_user_name
 from nodes.rooms.principals import Principal
 from ops.rooms.correction_submission import (
     ENGLISH,
@@ -28,7 +29,6 @@ from ops.services.correction_scope import InvalidCorrection
 from ops.services.corrections import CorrectionBuilder
 from ops.services.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.logged_settings import current_configuration
-from ops.terminal.account import invoking_user_name
 from ops.terminal.confirmation import ask_confirmation, yes_option
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import (

@@ -5,8 +5,8 @@ from __future__ import annotations
 import gc
 import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence, Set
-from contextlib import contextmanager, redirect_stdout
+from collections.abc import Mapping, Sequence
+from contextlib import redirect_stdout
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -14,13 +14,14 @@ from typing import Any, Final
 import click
 
 from es.replication.fold import Fold
-from nodes.config.cluster import ClusterConfig
 from nodes.imports.advice import suggest_columns
 from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.rooms.catalog_file import create_configured_machine
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
 from ops.log.most_recent_log import query_current_log, query_longest_log
@@ -38,7 +39,6 @@ from ops.rooms.imports.import_output import (
     print_room_plan,
     print_section_list_changes,
 )
-from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.import_files import print_column_mapping, print_diagnostics, read_import_file
 from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.services.imports.bulk_submit import (
@@ -59,7 +59,6 @@ from ops.services.imports.term_for_import import (
 )
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times, default_start_date
-from ops.services.sender import Sender, can_bypass_faculties, open_operator_sender
 from ops.services.submit import FOR_WHOLE_WEEK
 from ops.terminal.confirmation import ask_confirmation
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
@@ -112,7 +111,8 @@ def import_request_file(
     details, history = _read_term_and_import_history(target)
     parsed_file = _read_request_file(file, target.term, faculty_id, details, options, new_faculties)
     target = target._replace(config=new_faculties.config)
-    context = ListContext(history, unreadable_row_sections(parsed_file), is_operator=can_bypass_faculties(config))
+    sender = Sender.for_command(target.config)
+    context = ListContext(history, unreadable_row_sections(parsed_file), is_operator=sender.caller.operator is not None)
     terminal = _Terminal(parsed_file, target, context, yes=assume_yes)
     is_previewable = parsed_file.requests and not parsed_file.problems
     preview = terminal.preview(_build_import_options(options, target)) if is_previewable else None
@@ -134,28 +134,13 @@ def import_request_file(
             _require_current_preview(preview, target)
         new_faculties.add_accepted_faculties()
     interrupt_on_signals()
-    with _open_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
-        terminal.target = target._replace(sender=sender)
+    with sender.for_list({request.faculty_id for request in parsed_file.requests}) as list_sender:
+        terminal.target = target._replace(sender=list_sender)
         exit_code = _send_import_and_report(terminal, preview, output)
     if parsed_file.skipped_rows:
         rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
-
-
-@contextmanager
-def _open_sender(config: ClusterConfig, faculty_ids: Set[int]) -> Iterator[Sender]:
-    """Yield a sender that goes straight to the primary if it can, since only then does the log name the user."""
-    all_have_processes = faculty_ids <= {faculty.id for faculty in config.faculties}
-    if not all_have_processes or can_bypass_faculties(config):
-        with open_operator_sender(config) as sender:
-            assert sender.client is not None
-            if not all_have_processes or sender.client.wait_for_server():
-                yield sender
-                return
-        # A firewall may pass requests but not heartbeats.
-        echo("note: no heartbeat from any server; trying the faculties, whose bookings name no person", err=True)
-    yield Sender()
 
 
 def _read_request_file(

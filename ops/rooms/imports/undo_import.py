@@ -12,16 +12,16 @@ from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import create_configured_machine
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res
-from nodes.transport.sockets import context
 from ops.log.most_recent_log import query_current_log
 from ops.rooms.bookings.request_prompts import ask_yes_no
 from ops.rooms.correction_submission import ENGLISH, dry_run_option
 from ops.rooms.operator_requests import as_option
 from ops.services.effect_records import meeting_texts
 from ops.services.imports.import_undo import UndoPlan, plan_undo
-from ops.services.server_requests import ask_primary, is_unanswered
+from ops.services.server_requests import is_unanswered
 from ops.terminal.exit_codes import OK, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command
 from ops.terminal.output import JSON, TABLE, format_count, format_timestamp, output_option, print_rows, printable_text
@@ -132,10 +132,10 @@ def _send_undo_steps(
 ) -> list[ImportChange]:
     """Send the steps, and return the changes that the servers refused. Raises CommandExit."""
     refused = []
-    with context() as sockets, progress_reporter("undoing changes") as report:
-        for number, step in enumerate(plan.steps):
+    answers = Sender(config).send_all((step.request(import_id), principal) for step in plan.steps)
+    with progress_reporter("undoing changes") as report:
+        for number, (step, answer) in enumerate(zip(plan.steps, answers, strict=True)):
             report(number, len(plan.steps))
-            answer, _ = ask_primary(config, step.request(import_id), principal, sockets)
             if isinstance(answer, Res) and (is_unanswered(answer) or answer.status == UNAVAILABLE):
                 raise CommandExit(
                     f"the undo is incomplete: {answer.reason}; continue with {retry_command}", UNREACHABLE

@@ -12,9 +12,10 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
+from nodes.rooms.principals import OPERATOR
 from ops.log.most_recent_log import query_current_log
 from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
-from ops.services.server_requests import OPERATOR, send_directory_change
+from ops.services.server_requests import send_directory_change
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import format_count, printable_text

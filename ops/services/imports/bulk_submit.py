@@ -8,31 +8,25 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence, Set
 from contextlib import suppress
-from functools import cache
-from itertools import groupby
 from typing import Final, NamedTuple
 from uuid import uuid4
 
-from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig
+from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
-from nodes.rooms.clients import concurrent_requests
+from nodes.rooms.client.request_lists import request_list
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
-from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import NOT_RETRIED, DirectoryRequest, Receipt, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
-from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.services.imports.continuation import import_digest
-from ops.services.imports.direct_requests import send_in_order
 from ops.services.imports.preview_mismatches import PreviewMismatch
-from ops.services.sender import Sender
-from ops.services.server_requests import ask_primary, is_unanswered, refusal_error, with_attribution
-from ops.services.submit import PAST_CHANGED, ask_faculty, ignored_requirements_warning, were_hours_ignored
+from ops.services.server_requests import is_unanswered, refusal_error
+from ops.services.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
@@ -41,7 +35,6 @@ from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectP
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
 from projections.rooms.planning.preview import (
     ImportedRequest,
@@ -51,9 +44,6 @@ from projections.rooms.planning.preview import (
 )
 from projections.rooms.planning.preview_results import PreviewRow
 from projections.rooms.planning.term_bookings import SupersededAllocation
-
-AT_ONCE_MAX: Final = 50
-"""The maximum number of requests in flight: enough to keep a cluster busy without being rate-limited."""
 
 SILENT_MAX: Final = 8
 """Stop sending after this many consecutive requests without a definite result."""
@@ -66,7 +56,7 @@ class ImportTarget(NamedTuple):
     cluster: ClusterOptions
     requested_term: str | None
     since: str = ""
-    sender: Sender = Sender()
+    sender: Sender | None = None
 
     @property
     def term(self) -> str:
@@ -119,15 +109,12 @@ class BulkSubmission:
             operator,
             progress,
         )
-        self._credentials_for_faculty: Callable[[int], SocketSecurity] = cache(
-            lambda faculty_id: security_of(target.config, principals.program(faculty_id))
-        )
-        self._sender, self._listed_requests = target.sender, requests
+        self._sender, self._listed_requests = target.sender or Sender(target.config), requests
         self.import_id = ""
         """The id that the import's events share. It is empty until `start` has logged it."""
+        self._attribution: Attribution | None = None
         self._unanswered_count = 0
         self._change_receipts: list[Receipt | None] = []
-        self._faculties_supporting_hours: set[int] = set()
         self.takes_whole_week = False
         """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
         self.mismatches: list[PreviewMismatch] = []
@@ -247,18 +234,17 @@ class BulkSubmission:
         return self._log_start(start, role)
 
     def _log_start(self, start: ImportStarted, role: Principal) -> int:
-        with context() as sockets:
-            answer = self._ask_primary(DirectoryRequest(str(uuid4()), start), role, sockets)
+        answer = self._ask_primary(DirectoryRequest(str(uuid4()), start), role)
         if isinstance(answer, Res) and answer.status != ACCEPTED:
             raise refusal_error("start the import", answer)
-        self.import_id = start.import_id
+        self.import_id, self._attribution = start.import_id, Attribution(import_id=start.import_id)
         return self.last_seq
 
     def _role_for_import_start(self, faculty_ids: Set[int]) -> Principal | None:
         """Return the role in which to start the import, or None if only programs' keys are on this machine."""
         config = self._import_target.config
-        if self._sender.key is not None or config.security != CURVE:
-            return self._operator_principal or self._sender.key
+        if self._sender.caller.key is not None or config.security != CURVE:
+            return self._operator_principal or self._sender.caller.key
         faculty = principals.faculty(min(faculty_ids)) if len(faculty_ids) == 1 else None
         return next(
             (role for role in (self._operator_principal, faculty) if role and has_secret(config.keys, role)), None
@@ -295,25 +281,21 @@ class BulkSubmission:
 
     def _require_keys(self) -> None:
         """Raise KeysError before anything changes if a key is missing."""
-        if self._sender.key is not None:
+        if self._sender.caller.key is not None:
             return
         for faculty_id in {request.faculty_id for request in self.unresolved_requests}:
-            self._credentials_for_faculty(faculty_id)
+            self._sender.security(principals.program(faculty_id))
         if self._moves:
-            security_of(self._import_target.config, self._require_operator)
+            self._sender.security(self._require_operator)
         for faculty_id in self.preview.changed_faculties:
-            security_of(self._import_target.config, self._principal_for_faculty(faculty_id))
+            self._sender.security(self._principal_for_faculty(faculty_id))
 
     def _principal_for_faculty(self, faculty_id: int) -> Principal:
         return self._operator_principal or principals.faculty(faculty_id)
 
-    def _attribution_for_role(self, role: Principal) -> Attribution:
-        return self._sender.attribution_for_role(role)._replace(import_id=self.import_id)
-
-    def _ask_primary(self, request: RegistrarRequest, principal: Principal, sockets: Context) -> RegistrarAnswer:
+    def _ask_primary(self, request: RegistrarRequest, principal: Principal) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise CommandExit if there is none, or KeysError."""
-        request = with_attribution(request, self._attribution_for_role(principal))
-        answer, _ = ask_primary(self._import_target.config, request, self._sender.key_principal_for(principal), sockets)
+        answer = self._sender.send(request._replace(attribution=self._attribution), principal)
         _require_accepted_import(answer)
         if is_unanswered(answer):
             raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
@@ -324,46 +306,44 @@ class BulkSubmission:
 
     def _withdraw_missing_rows(self) -> bool:
         """Release the missing rows' bookings and dismiss their denials. Return whether all of that was accepted."""
-        with context() as sockets:
-            while self._bookings_to_withdraw:
-                transaction_id, faculty_id, *_, is_denied = self._bookings_to_withdraw[0]
-                if is_denied:
-                    principal = self._principal_for_faculty(faculty_id)
-                    command = CorrectPlacements(
-                        str(uuid4()),
-                        self._import_target.term,
-                        str(principal),
-                        ROW_MISSING,
-                        dismisses=((faculty_id, transaction_id),),
-                    )
-                    answer = self._ask_primary(correction_request(command), principal, sockets)
-                    if isinstance(answer, Res):
-                        self.move_refusal = answer.reason or answer.status
-                        return False
-                else:
-                    self._release_allocation(transaction_id, faculty_id, ROW_MISSING, sockets)
-                self.withdrawn_ids.add(self._bookings_to_withdraw.popleft().transaction_id)
+        while self._bookings_to_withdraw:
+            transaction_id, faculty_id, *_, is_denied = self._bookings_to_withdraw[0]
+            if is_denied:
+                principal = self._principal_for_faculty(faculty_id)
+                command = CorrectPlacements(
+                    str(uuid4()),
+                    self._import_target.term,
+                    str(principal),
+                    ROW_MISSING,
+                    dismisses=((faculty_id, transaction_id),),
+                )
+                answer = self._ask_primary(correction_request(command), principal)
+                if isinstance(answer, Res):
+                    self.move_refusal = answer.reason or answer.status
+                    return False
+            else:
+                self._release_allocation(transaction_id, faculty_id, ROW_MISSING)
+            self.withdrawn_ids.add(self._bookings_to_withdraw.popleft().transaction_id)
         return True
 
     def _send_corrections(self, corrections: deque[CorrectPlacements]) -> bool:
         """Send corrections, removing each once it is applied. Return whether all were applied."""
-        with context() as sockets:
-            while corrections:
-                batch, changes = corrections[0].amendments, corrections[0].changes
-                principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
-                command = corrections[0]._replace(
-                    term=self._import_target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
-                )
-                answer = self._ask_primary(correction_request(command), principal, sockets)
-                if isinstance(answer, Res):
-                    self.move_refusal = answer.reason or answer.status
-                    return False
-                corrections.popleft()
-                if isinstance(answer, TermChangeReply) and answer.receipt is not None:
-                    self.amendment_seqs.append(answer.receipt.seq)
-                self.amended_ids.update(amendment.transaction_id for amendment in batch)
-                for change in changes:  # a later step repeats the request, to fetch its new room
-                    self.results.pop(change.transaction_id, None)
+        while corrections:
+            batch, changes = corrections[0].amendments, corrections[0].changes
+            principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
+            command = corrections[0]._replace(
+                term=self._import_target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
+            )
+            answer = self._ask_primary(correction_request(command), principal)
+            if isinstance(answer, Res):
+                self.move_refusal = answer.reason or answer.status
+                return False
+            corrections.popleft()
+            if isinstance(answer, TermChangeReply) and answer.receipt is not None:
+                self.amendment_seqs.append(answer.receipt.seq)
+            self.amended_ids.update(amendment.transaction_id for amendment in batch)
+            for change in changes:  # a later step repeats the request, to fetch its new room
+                self.results.pop(change.transaction_id, None)
         return True
 
     def _replace_allocations(self, stops_on_signals: bool) -> bool:
@@ -384,14 +364,13 @@ class BulkSubmission:
                     for row in self._rows_by_superseded_allocation[allocation]
                 ]
                 if all(response is not None and response.status == ACCEPTED for response in successors):
-                    with context() as sockets:
-                        self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED, sockets)
+                    self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED)
             self._pending_replacements.popleft()
         return not self._pending_replacements
 
-    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str, sockets: Context) -> None:
+    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str) -> None:
         request = ReleaseRequest(transaction_id, faculty_id, reason, since=self._first_day, by_import=True)
-        answer = self._ask_primary(request, self._principal_for_faculty(faculty_id), sockets)
+        answer = self._ask_primary(request, self._principal_for_faculty(faculty_id))
         if not isinstance(answer, Res) or answer.code != RELEASED:
             raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
 
@@ -411,8 +390,7 @@ class BulkSubmission:
             changes=changes,
             since=self._first_day,
         )
-        with context() as sockets:
-            answer = self._ask_primary(correction_request(correction), self._require_operator, sockets)
+        answer = self._ask_primary(correction_request(correction), self._require_operator)
         if isinstance(answer, Res):
             self.move_refusal = answer.reason or answer.status
             return
@@ -427,68 +405,12 @@ class BulkSubmission:
 
     def _send_requests(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
         """Submit requests in order."""
-        if self._sender.client is None:
-            self._send_through_faculties(unresolved, stops_on_signals)
-            return
-        # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
-        with suppress(KeyboardInterrupt):  # the caller reports the rows that are still unresolved
-            for batch in (unresolved[:1], unresolved[1:]):
-                if not self._should_halt:
-                    requests = [(request.faculty_id, self._build_program_request(request)) for request in batch]
-                    send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record_result)
-
-    def _send_through_faculties(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
-        """Submit requests to the faculty processes, sending each faculty's first one on its own."""
-        config = self._import_target.config
-        first_requests = {request.faculty_id: request for request in reversed(unresolved)}
-        with context() as sockets:
-            for first, requests in groupby(
-                unresolved, lambda request: request if request is first_requests[request.faculty_id] else None
-            ):
-                if self._should_halt:
-                    return
-                if first is not None:
-                    self._send_first_request(first, sockets)
-                else:
-                    batch = [
-                        concurrent_requests.RequestToSend(
-                            config.faculty(request.faculty_id), self._build_program_request(request)
-                        )
-                        for request in requests
-                    ]
-                    ask_in_order(
-                        batch,
-                        config.timing.answer_ms,
-                        sockets,
-                        self._credentials_for_faculty,
-                        self._max_in_flight,
-                        self._record_result,
-                        stops_on_signals=stops_on_signals,
-                        keeps_order=self._preserves_request_order,
-                    )
-                    if any(request.request.transaction_id not in self.results for request in batch):
-                        return
-
-    def _send_first_request(self, request: ImportedRequest, sockets: Context) -> None:
-        """Send a faculty's first request, to fail early with CommandExit if the faculty is unreachable."""
-        faculty, answer_ms = (
-            self._import_target.config.faculty(request.faculty_id),
-            self._import_target.config.timing.answer_ms,
-        )
-        security = self._credentials_for_faculty(faculty.id)
-        response, _ = ask_faculty(
-            self._build_program_request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets
-        )
-        if response.code == NOT_REACHED:
-            start_command = f"aulario faculty {faculty.id} {self._import_target.cluster.cluster_flag}"
-            raise CommandExit(f"{response.reason}. To start the faculty, run: {start_command}", UNREACHABLE)
-        if response.code == NOT_LET_IN:
-            raise CommandExit(f"{response.reason}", UNREACHABLE)
-        self._record_result(faculty.id, response)
+        if not self._should_halt:
+            requests = [(request.faculty_id, self._build_program_request(request)) for request in unresolved]
+            request_list(self._sender, requests, self._record_result, stops_on_signals)
 
     def _build_program_request(self, request: ImportedRequest) -> ProgramRequest:
         request = self._original_requests.get(request.transaction_id, request)
-        attribution = self._attribution_for_role(principals.program(request.faculty_id))
         return ProgramRequest(
             request.program,
             request.classrooms,
@@ -499,24 +421,16 @@ class BulkSubmission:
             planned=self._planned_rooms.get(request.transaction_id),
             planned_only=request.key in self._over_capacity_keys,
             over_capacity=request.key in self._over_capacity_keys,
-            attribution=attribution if any(attribution) else None,
+            attribution=self._attribution,
         )
 
-    def _max_in_flight(self, request: concurrent_requests.RequestToSend) -> int:
-        """Return how many requests may be in flight.
-
-        A request with meeting times goes alone until a result has shown that its faculty supports them, because an
-        older faculty takes the rooms for the whole week.
-        """
-        is_understood = request.faculty.id in self._faculties_supporting_hours or not (request.request.fit or ANY).hours
-        return AT_ONCE_MAX if is_understood else 1
-
-    def _preserves_request_order(self, faculty: FacultyConfig) -> bool:
-        """Return whether a faculty's requests share one connection to the server and bypass its worker pool."""
-        return faculty.pattern == "async" and self._import_target.config.workers_for == "lbb"
-
     def _record_result(self, faculty_id: int, response: Res) -> bool:
-        """Record a result and return whether to continue submitting. Raise ImportRefused."""
+        """Record a result and return whether to continue submitting. Raise CommandExit."""
+        if response.code == NOT_REACHED:
+            start_command = f"aulario faculty {faculty_id} {self._import_target.cluster.cluster_flag}"
+            raise CommandExit(f"{response.reason}. To start the faculty, run: {start_command}", UNREACHABLE)
+        if response.code == NOT_LET_IN:
+            raise CommandExit(f"{response.reason}", UNREACHABLE)
         _require_accepted_import(response)
         self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
         self.results[response.transaction_id] = response
@@ -525,11 +439,8 @@ class BulkSubmission:
             self._requests[response.transaction_id],
             self.previewed_results.get(response.transaction_id),
         )
-        if response.status == ACCEPTED and request.fit is not None and request.fit.hours:
-            if were_hours_ignored(request.fit, response.fit):
-                self.takes_whole_week = True
-            else:
-                self._faculties_supporting_hours.add(faculty_id)
+        if response.status == ACCEPTED and were_hours_ignored(request.fit, response.fit):
+            self.takes_whole_week = True
         is_new = response.transaction_id not in self._original_requests
         if (
             response.status == ACCEPTED

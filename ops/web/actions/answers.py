@@ -23,7 +23,7 @@ async def answer_requests(
     config: ClusterConfig, follower: LogFollower, person: SignedInUser, planned: Sequence[PlannedAnswer]
 ) -> list[AnswerResult]:
     """Send the answers, and wait briefly until the read model has them. Raises GrantRefused or KeysError."""
-    results = await run_in_threadpool(send_answers, config, sender_for_user(config, follower, person), planned)
+    results = await run_in_threadpool(send_answers, sender_for_user(config, follower, person), planned)
     replies = [result.reply for result in results]
     if all(isinstance(reply, Res) and reply.code == INVALID_GRANT for reply in replies):
         raise GrantRefused

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from concurrent.futures import Future
 from functools import partial
 from typing import Any, Final, TypeVar
 
@@ -14,22 +15,19 @@ from starlette.exceptions import HTTPException
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms import principals
+from nodes.rooms.client.routing import Caller
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.operator_client import RegistrarRequest, Request, ServerAnswer
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import PlacementsRequest, ProgramRequest, RegistrarAnswer, Res
-from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, context
 from ops.cluster.grants.model import GrantRefused
-from ops.services.sender import Sender
-from ops.services.server_requests import ask_primary, is_unanswered, with_attribution
-from ops.services.submit import ask_faculty
+from ops.services.server_requests import is_unanswered
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.directory.commands import INVALID_GRANT
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.history.store import CONFIRMED, HELD
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.requests import RequestLifecycle
@@ -119,26 +117,30 @@ async def wait_for_request_number(
     return find_request_number()
 
 
-def sender_for_user(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
+def sender_for_user(
+    config: ClusterConfig,
+    follower: LogFollower,
+    person: SignedInUser | None,
+    allow_list: AllowListWatcher | None = None,
+) -> Sender:
     """Return how to send for a user: under the web key or, until the activation, the user's own. Raises KeysError."""
     if not config.logged.is_active:
-        return Sender()
+        return Sender(config, allow_list=allow_list)
     assert person is not None, "only a signed-in person can send a command"
-    return Sender(follower.primary.principal, person.attribution, follower.primary.connect(), person.operator)
+    caller = Caller(follower.primary.principal, person.attribution, person.operator)
+    return Sender(config, caller, follower.primary.connect(), allow_list)
 
 
 class CommandSender:
     """Send commands to the cluster without blocking the event loop.
 
-    Requests for rooms use the interface's `DirectClient`. Every other command has its own thread and socket, in one
-    ZeroMQ context that is created on first use. `wait_s` is how long to wait for a reply, if that should be longer than
-    a page waits.
+    Requests for rooms use the interface's open connection, and every other command has its own thread. `wait_s` is how
+    long to wait for a reply, if that should be longer than a page waits.
     """
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, wait_s: float = 0.0) -> None:
         self._config, self._reply_timeout_s = config, wait_s
         self._follower = follower
-        self._zmq_context: Context | None = None
         self._allow_list: AllowListWatcher | None = None
         self._in_flight_commands: dict[Hashable, asyncio.Future[Any]] = {}
 
@@ -150,21 +152,14 @@ class CommandSender:
         None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
         request is sent. Raises KeysError, GrantRefused, or any exception from `on_start`.
         """
-        sender, role = sender_for_user(self._config, self._follower, person), principals.program(faculty_id)
-        request = with_attribution(request, sender.attribution_for_role(role))
-
-        def ask_faculty_process(sockets: Context) -> Res:
-            security = security_of(self._config, role, self._allow_list)
-            endpoint, answer_ms = self._config.faculty(faculty_id).endpoint, self._config.timing.answer_ms
-            response, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
-            return response
+        sender = self._sender_for(person)
 
         def start_request() -> asyncio.Future[Res]:
-            if sender.client is None:
-                return self._start_thread(ask_faculty_process)
-            return asyncio.wrap_future(sender.client.submit(faculty_id, request))
+            if sender.direct is None:
+                return _start_thread(partial(sender.request_rooms, faculty_id, request))
+            return asyncio.wrap_future(sender.submit(faculty_id, request))
 
-        return await self._send_unless_in_flight((faculty_id, request), start_request, on_start)
+        return await self._send_unless_in_flight((sender.caller, faculty_id, request), start_request, on_start)
 
     async def send_admin_command(
         self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
@@ -186,9 +181,6 @@ class CommandSender:
         Return the reply, or None if it is not known yet.
         """
         role = principals.REQUESTER if person and person.is_requester else principals.faculty(faculty_id)
-        if (operator := operator_principal(person)) is not None and self._config.logged.format_level >= MOMENTS_LEVEL:
-            role = operator  # a term's rules exempt operators, who name a program instead of giving its id
-            request = request._replace(by_name=True) if isinstance(request, Reserve) else request
         reply = await self._ask_primary(role, request, on_start, person, PATIENCE_S)
         assert reply is None or isinstance(reply, Proposal | Res)
         return reply
@@ -201,19 +193,12 @@ class CommandSender:
         person: SignedInUser | None,
         wait_s: float,
     ) -> ServerAnswer | None:
-        sender = sender_for_user(self._config, self._follower, person)
-        request = with_attribution(request, sender.attribution_for_role(role))
-
-        def send_to_primary(sockets: Context) -> ServerAnswer | None:
-            answer, _ = ask_primary(self._config, request, sender.key_principal_for(role), sockets, self._allow_list)
-            return None if is_unanswered(answer) else answer
-
-        reply = await self._send_unless_in_flight(
-            (role, request), partial(self._start_thread, send_to_primary), on_start, wait_s
-        )
-        if isinstance(reply, RegistrarAnswer) and reply.receipt is not None:
-            await self._follower.wait_for_seq(reply.receipt.seq)  # so that the next page shows the change
-        return reply
+        sender = self._sender_for(person)
+        start = partial(_start_thread, lambda: sender.send(request, role))
+        answer = await self._send_unless_in_flight((sender.caller, role, request), start, on_start, wait_s)
+        if isinstance(answer, RegistrarAnswer) and answer.receipt is not None:
+            await self._follower.wait_for_seq(answer.receipt.seq)  # so that the next page shows the change
+        return None if answer is None or is_unanswered(answer) else answer
 
     async def _send_unless_in_flight(
         self,
@@ -238,28 +223,23 @@ class CommandSender:
             self._follower.record_receipt(reply.receipt)
         return reply
 
-    def _refresh_allow_list(self) -> None:
-        """Load or update the public keys. Reading them all for each command would take longer than the command."""
+    def _sender_for(self, person: SignedInUser | None) -> Sender:
+        # Reading all public keys for each command would take longer than the command.
         if self._allow_list is not None:
             self._allow_list.refresh()
         elif self._config.security == CURVE:
             self._allow_list = AllowListWatcher(self._config.keys)
+        return sender_for_user(self._config, self._follower, person, self._allow_list)
 
-    def _start_thread(self, send: Callable[[Context], Result]) -> asyncio.Future[Result]:
-        self._refresh_allow_list()
-        loop = asyncio.get_running_loop()
-        answer: asyncio.Future[Result] = loop.create_future()
-        self._zmq_context = sockets = self._zmq_context or context()
 
-        def send_and_set_result() -> None:
-            try:
-                result = send(sockets)
-            except Exception as error:  # noqa: BLE001 - an unresolved future would occupy its slot forever
-                loop.call_soon_threadsafe(answer.set_exception, error)
-            else:
-                loop.call_soon_threadsafe(answer.set_result, result)
+def _start_thread(send: Callable[[], Result]) -> asyncio.Future[Result]:
+    answer: Future[Result] = Future()
 
-        threading.Thread(
-            target=send_and_set_result, daemon=True
-        ).start()  # daemon: a pending reply must not delay shutdown
-        return answer
+    def send_and_set_result() -> None:
+        try:
+            answer.set_result(send())
+        except Exception as error:  # noqa: BLE001 - an unresolved future would occupy its slot forever
+            answer.set_exception(error)
+
+    threading.Thread(target=send_and_set_result, daemon=True).start()  # a pending reply must not delay shutdown
+    return asyncio.wrap_future(answer)

@@ -9,7 +9,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.process.loop import read_clock
 from nodes.rooms import principals
-from nodes.rooms.direct_client import DirectClient
+from nodes.rooms.client.direct import DirectClient
 
 LEVEL_WITHIN_US: Final = 5_000_000
 """How far behind a primary an interface may be. It bounds how long a revoked grant can still read."""

@@ -22,11 +22,10 @@ from es.errors import LogInUse
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import ClusterConfig
 from nodes.config.mail import MailConfig
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import RegistrarAnswer, Res
-from nodes.transport import sockets
 from ops.config.directory import run_directory
-from ops.services.server_requests import ask_primary
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.live.log_follower import LogFollower
 from ops.web.mail.messages import draft_messages
@@ -265,9 +264,7 @@ class MailSender:
 
     def _ask_primary(self, position: MailPositionSaved) -> RegistrarAnswer:
         request = DirectoryRequest(str(uuid4()), position)
-        with sockets.context() as context:
-            answer, _ = ask_primary(self._config, request, self._follower.primary.principal, context)
-        return answer
+        return Sender(self._config).send(request, self._follower.primary.principal)
 
     def _saved_position(self) -> MailPositionSaved | None:
         position = self._history.directory.mail_position

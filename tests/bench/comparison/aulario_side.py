@@ -23,12 +23,13 @@ from nodes.config.cluster import ASYNC, ClusterConfig, FacultyConfig
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.clients.faculty_connection import FacultyConnection
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from ops.config.directory import config_in_force, read_process_ids
 from ops.lab.report.resource_usage import child_pids
-from ops.services.server_requests import OPERATOR, send_directory_change
+from ops.services.server_requests import send_directory_change
 from projections.rooms.commands import ACCEPTED, DENIED
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.meeting_times import DAYS, format_time_of_day, parse_meeting_times

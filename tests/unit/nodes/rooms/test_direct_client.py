@@ -9,10 +9,10 @@ import zmq
 from nodes.config.cluster import NONE, TimingConfig, single_host_config
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 from nodes.rooms import wire
-from nodes.rooms.direct_client import DirectClient
+from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
-from ops.services.server_requests import OPERATOR
 from tests.process.running_cluster import wait_for
 
 
@@ -77,4 +77,6 @@ def test_unsent_request_does_not_overtake_one_that_a_restarted_primary_lost(serv
     wait_for(lambda: channel.core.active_server is None, "the client gives up on the primary")
     primary.listen_again()
     wait_for(is_connected, "the client reconnects")
-    assert primary.receive_ids() == ["first", "second"]
+    while (ids := primary.receive_ids()) == ["first"]:  # until a heartbeat arrives, the oldest request is a probe
+        pass
+    assert ids == ["first", "second"]

@@ -21,6 +21,7 @@ import pytest
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms import wire
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.operator_client import NoReply
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
@@ -32,7 +33,6 @@ from ops.lab.scratch_directory import find_free_base_port
 from ops.rooms import operator_requests as asking
 from ops.rooms.bookings import release as release_module
 from ops.rooms.terms import term_close
-from ops.services import server_requests
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
@@ -370,8 +370,8 @@ def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypat
         blocked_signals.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
         return NoReply(1_500)
 
-    monkeypatch.setattr(server_requests, "ask_servers", ask_servers)
-    asking._send_timed_request(config_in_force(cluster), RELEASE, asking.OPERATOR)
+    monkeypatch.setattr("nodes.rooms.clients.operator_client.ask_servers", ask_servers)
+    Sender(config_in_force(cluster)).send(RELEASE, asking.OPERATOR)
     assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 

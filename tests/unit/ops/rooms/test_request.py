@@ -15,14 +15,12 @@ from unicodedata import normalize
 
 import pytest
 
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.program_client import NOT_LET_IN, NoAnswer
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
-from nodes.transport.curve import OPEN
-from nodes.transport.sockets import context
 from ops.cli import cli
 from ops.config.directory import config_in_force
 from ops.rooms.bookings.request import _connection_advice, _result_lines
-from ops.services import submit
 from ops.terminal.exit_codes import run_and_exit
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
@@ -147,16 +145,15 @@ def run(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> tuple[int, 
 # --- no answer
 
 
-def test_signals_interrupt_only_while_the_command_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     blocked_signals: set[int] = set()
 
     def ask(*args: Any, **options: Any) -> NoAnswer:
         blocked_signals.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
         return NoAnswer("t1", 1_500, 1)
 
-    monkeypatch.setattr(submit, "ask", ask)
-    with context() as sockets:
-        submit.ask_faculty(ProgramRequest("Física", 7, 2), 1, "tcp://127.0.0.1:9", 1_000, OPEN, sockets)
+    monkeypatch.setattr("nodes.rooms.client.sender.ask", ask)
+    Sender(config_in_force(cluster)).request_rooms(1, ProgramRequest("Física", 7, 2))
     assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 

@@ -1,4 +1,4 @@
-"""The operating system account that the log names for a command."""
+"""Internal: the operating system account that the log names for a command."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Send requests for rooms straight to the primary, for any faculty, under the key of a web interface or an operator.
+"""Internal: an open connection to the primary for any faculty's requests, under a web or operator key.
 
 A background thread runs a `FacultyCore`, so retries and failovers work as in a faculty process. All faculties share it
 and its connection to each server, so their requests travel in common arrays and arrive in order. But a reply names only
@@ -12,7 +12,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 from functools import partial
-from threading import Event, Thread
+from threading import Thread
 from typing import Final, NamedTuple
 from uuid import uuid4
 
@@ -24,13 +24,13 @@ from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_heartbeat
 from nodes.rooms import principals, wire
-from nodes.rooms.clients.program_client import THERE_WITHIN_US
+from nodes.rooms.client.routing import configured_program_ids
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
 from nodes.rooms.faculty.effects import AbandonTransaction, AnswerProgram, Effect, RecordLatency, SubmitToServer
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
 from nodes.rooms.faculty.server_connections import PersistentConnections
-from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, ProgramRequest, Res
+from nodes.rooms.wire.schema import NOT_ACTIVE, DroppedMessage, InvalidMessage, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.reconnect_watchdog import Reconnector
@@ -57,11 +57,7 @@ class _DirectCore(FacultyCore):
 
     def __init__(self, config: ClusterConfig, settings: FacultySettings) -> None:
         super().__init__(settings, ProgramRegistry(), lambda: str(uuid4()))
-        self._configured_ids: dict[tuple[int, str], int] = {}
-        for faculty in config.faculties:
-            for program_id, name in faculty.programs.items():
-                if isinstance(program_id, int):
-                    self._configured_ids.setdefault((faculty.id, name), program_id)
+        self._configured_ids = configured_program_ids(config)
 
     def faculty_using(self, transaction_id: str | None) -> int | None:
         """Return the faculty whose request with this id is in flight or recently finished, or None."""
@@ -79,6 +75,10 @@ class _DirectCore(FacultyCore):
             faculty_id=faculty_id, faculty=faculty_name, by_name=True, over_capacity=request.over_capacity
         )
         return self._admit_request(submission, request, transaction_id, reserve, now)
+
+    def probe(self, server: str, now: ClockReading) -> list[Effect]:
+        """Send the oldest request to a server that may be the primary."""
+        return self._submit(next(iter(self._in_flight.values())), server, now)
 
 
 class DirectClient:
@@ -101,7 +101,6 @@ class DirectClient:
         self._heartbeat_timeout_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
         self._channels: list[_Channel] = []
         self._heartbeat_sockets: list[Socket] = []
-        self._first_heartbeat = Event()
         self._inbox: deque[Submission] = deque()
         self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._maintenance_due_us = 0
@@ -119,10 +118,6 @@ class DirectClient:
         """Send several requests together, in order. Each gets one result, as with `submit`."""
         self._inbox.extend(submissions)
         os.eventfd_write(self._wakeup_fd, 1)
-
-    def wait_for_server(self) -> bool:
-        """Wait briefly for a heartbeat of any server. Return False if none is running, or none accepts the key."""
-        return self._first_heartbeat.wait((THERE_WITHIN_US + self._heartbeat_timeout_us) / 1_000_000)
 
     def close(self) -> None:
         """End the requests in flight, and release all sockets."""
@@ -180,6 +175,7 @@ class DirectClient:
             self._disconnect(now)
             self._subscribe()
         for channel in self._channels.copy():
+            channel.search_for_primary(now)
             if not channel.core.in_flight and now.boot_us > channel.used_us + IDLE_US:
                 self._channels.remove(channel)
                 channel.close(now)
@@ -220,6 +216,11 @@ class DirectClient:
             one_round_trip=True,
         )
 
+    def hears(self, server: str, now: ClockReading) -> bool:
+        """Return whether a server's heartbeats arrive."""
+        _, arrival = self.heartbeats.get(server, (None, None))
+        return arrival is not None and now.boot_us < arrival.boot_us + self._heartbeat_timeout_us
+
     def _subscribe(self) -> None:
         for server in self.config.servers:
             peer = principals.server(server.name)
@@ -234,7 +235,6 @@ class DirectClient:
         if heartbeat is None or heartbeat.node != server:  # a server may only report about itself
             return
         self.heartbeats[server] = heartbeat, now
-        self._first_heartbeat.set()
         if heartbeat.active and (
             not self._heartbeat_positions or now.boot_us >= self._heartbeat_positions[-1][0] + MAINTENANCE_US
         ):
@@ -260,7 +260,7 @@ class _Channel(PersistentConnections):
     def __init__(self, client: DirectClient, settings: FacultySettings) -> None:
         super().__init__()
         self._client = client
-        self.used_us = 0
+        self.used_us = self._probe_count = 0
         self.core = _DirectCore(client.config, settings)
         for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
             self.core.on_heartbeat(heartbeat, arrival)
@@ -305,6 +305,19 @@ class _Channel(PersistentConnections):
                 case AbandonTransaction(transaction_id):
                     self.abandon(transaction_id)
 
+    def search_for_primary(self, now: ClockReading) -> None:
+        """Try the next server that is connected but silent, because a firewall may pass requests but not heartbeats."""
+        if self.core.active_server is not None or not self.core.in_flight:
+            return
+        silent = [name for name in self._dealers if self._is_writable(name) and not self._client.hears(name, now)]
+        if silent:
+            self._probe_count += 1
+            self.execute(self.core.probe(silent[self._probe_count % len(silent)], now))
+            self.flush()
+
+    def _is_writable(self, server: str) -> bool:
+        return bool(int(self._dealers[server].get(zmq.EVENTS)) & zmq.POLLOUT)
+
     def close(self, now: ClockReading) -> None:
         self.execute(self.core.fail_in_flight(now))
         for dealer in self._dealers.values():
@@ -316,10 +329,14 @@ class _Channel(PersistentConnections):
 
     def _on_ready(self, server: str, now: ClockReading) -> None:
         dealer = self._dealers[server]
-        if server in self.blocked_servers and int(dealer.get(zmq.EVENTS)) & zmq.POLLOUT:
+        if server in self.blocked_servers and self._is_writable(server):
             self.blocked_servers.remove(server)
             self._register_socket(server)
         for frames in drain(dealer):
             for message in wire.decode_answers(frames[-1]).messages:
                 if not isinstance(message, DroppedMessage | InvalidMessage):
                     self.execute(self.core.on_server_message(server, message, now))
+                    if not self._client.hears(server, now):
+                        # The reply stands in for a heartbeat. With epoch 0, any real primary's heartbeat overrides it.
+                        is_active = not isinstance(message, Res) or message.code != NOT_ACTIVE
+                        self.execute(self.core.on_heartbeat(ServerHeartbeat(server, "", 0, 0, is_active, "", ()), now))
