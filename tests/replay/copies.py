@@ -9,7 +9,7 @@ from es.replication.fold import Fold
 from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.transaction_ids import request_id_of, transaction_lookup_key
+from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.records import InternedValues, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME
@@ -110,7 +110,7 @@ def _summary(copy):
     }
     # Probes only sample the occupancy, and the digest omits whatever a snapshot omits.
     for term in copy.machine.inventory.terms.values():
-        for name, value in _term_attributes(copy.machine.inventory, term).items():
+        for name, value in _term_attributes(term).items():
             summary[f"the state's {name} of {term.name}"] = value
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
@@ -125,7 +125,7 @@ def _summary(copy):
     return summary
 
 
-def _term_attributes(state, term):
+def _term_attributes(term):
     """Return every attribute of a `Term` and of its timetable, in a form that is equal between correct copies."""
     attributes = _attributes(term) | {f"timetable.{name}": value for name, value in _attributes(term.timetable).items()}
     del attributes["timetable"]
@@ -133,10 +133,13 @@ def _term_attributes(state, term):
     attributes["neighbors"] = [neighbor.name for neighbor in term.neighbors]
     attributes["opener"] = term.opener and [_attributes(usage) for usage in term.opener]
 
-    # A snapshot drops the keys of released allocations from these two indexes.
-    attributes["takers"] = state.confirmed_keys(term)
-    live_keys = {transaction_lookup_key(*transaction) for transaction in attributes["takers"]}
-    attributes["long_ids"] = {key: name for key, name in term.long_ids.items() if key in live_keys}
+    attributes["takers"] = list(term.takers)
+    attributes["index"] = _attributes(term.index) | {
+        "all_week": sorted(term.index.all_week),
+        "by_program": {program: sorted(keys) for program, keys in term.index.by_program.items()},
+    }
+    # A snapshot drops the ids of released allocations.
+    attributes["long_ids"] = {key: name for key, name in term.long_ids.items() if key in term.takers}
 
     # A timetable that has been in use keeps the boundaries of vacated meetings, so compare its slots.
     timetable = term.timetable

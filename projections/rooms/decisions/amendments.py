@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
+from functools import lru_cache
 from itertools import pairwise
 from typing import Any, Final
 
@@ -26,7 +27,7 @@ from projections.rooms.domain.requested_dates import (
     week_numbering_calendar,
     without_meetings,
 )
-from projections.rooms.domain.requirements import DatedSpan, Requirements
+from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements
 from projections.rooms.domain.series import Series, dated_span_of, occurrence_of, whole_days_within
 from projections.rooms.domain.series_requirements import with_series, without_dates
 from projections.rooms.domain.term_calendar import (
@@ -41,6 +42,11 @@ from projections.rooms.domain.term_calendar import (
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
 _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))
+_UNTIMED_DEFAULTS: Final = {
+    name: getattr(ANY, name)
+    for name in ("seats", "earlier_seats", "needs", "wishes", "group", "also", "details", "origin", "name")
+}
+"""The fields of `Requirements` that a change of meetings neither reads nor changes, with their defaults."""
 _NEVER_ENDS: Final = "9999-12-31"
 
 
@@ -65,19 +71,29 @@ def apply_amendment_or_cancel(
     if sum(map(bool, edits)) > 1:
         raise InvalidDates("an amendment can change the series, give new dates, cancel or restore, but only one")
     new = old
-    if amendment.restores:
-        new = _with_restored_meetings(old, amendment.restores, calendar)
-    elif amendment.cancels or amendment.dates:
-        new = _with_replaced_meetings(old, amendment.dates or (), scope, calendar)
-    elif any(name in values for name in (*_SERIES_FIELDS, "skips_breaks")):
-        new = _with_changed_series(old, amendment, scope, calendar)
-    new = new._replace(earlier_seats=old.earlier_seats)  # `resolve_dates` clears it, as a new request needs
+    if any(edits) or "skips_breaks" in values:
+        edit = amendment._replace(
+            faculty_id=0, transaction_id="", seats=None, details=None, origin=None, needs=None, name=None
+        )
+        new = _with_changed_meetings(old._replace(**_UNTIMED_DEFAULTS), edit, scope, calendar)
+        new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_DEFAULTS})
     if amendment.seats is not None:
         new = _with_seats(new, amendment.seats, scope, calendar)
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
     return new._replace(**{name: values[name] for name in ("origin", "needs", "name") if name in values})
+
+
+@lru_cache(maxsize=512)  # an import or its undo amends thousands of bookings, which have few distinct times
+def _with_changed_meetings(
+    old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar | None
+) -> Requirements:
+    if amendment.restores:
+        return _with_restored_meetings(old, amendment.restores, calendar)
+    if amendment.cancels or amendment.dates:
+        return _with_replaced_meetings(old, amendment.dates or (), scope, calendar)
+    return _with_changed_series(old, amendment, scope, calendar)
 
 
 def _with_seats(

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
 from itertools import chain
 from typing import Any
 
 import msgpack
 
-from es.limits import DECISION_EVENTS_MAX, ENTRY_BYTES_MAX
+from es.limits import DECISION_EVENTS_MAX
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
@@ -38,6 +37,7 @@ from projections.rooms.decisions.requested_changes import (
     RequestedChanges,
     Step,
     add_boundaries,
+    check_event_size,
     position_of,
 )
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result
@@ -151,12 +151,15 @@ class _CorrectionAttempt:
         if isinstance(command, Correct) and not all(change.room for change in command.changes):
             raise CorrectionRefused(commands.NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
         self._requested_changes = RequestedChanges(state, term, self._command)
+        self._closure_rooms = 0
+        self._other_users: dict[int, dict[int, list[RoomUser]]] = {}
         self.displaced_requests: dict[TransactionKey, Hold] = {}
         """The pending requests that its closures reject, in this term and in overlapping ones."""
 
     def build_event(self) -> events.Corrected:
         requested_changes, event = self._requested_changes, self._build_closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
+        self._closure_rooms = self._catalog.mask(closures)
         self.displaced_requests = requests_in_closed_rooms(self._state, self._term, closures)
         if len(self.displaced_requests) >= DECISION_EVENTS_MAX:
             message = (
@@ -181,18 +184,12 @@ class _CorrectionAttempt:
             step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
         ]:
             raise CorrectionRefused(commands.NOT_FREE, self._no_room_refusal(failed_steps, free_rooms))
-        amendments = tuple(
-            events.Amended.from_difference(section.key, section.stored.fit, section.fit)
-            for section in requested_changes.sections.values()
-            if section.fit != section.stored.fit
-        )
         event = event._replace(
-            changes=tuple(self._moves_in_stored_form()), amendments=amendments, dismissed=self._dismissed_denials()
+            changes=tuple(self._moves_in_stored_form()),
+            amendments=tuple(requested_changes.amendments),
+            dismissed=self._dismissed_denials(),
         )
-        if len(msgpack.packb(event)) > ENTRY_BYTES_MAX:
-            raise CorrectionRefused(
-                commands.BAD_FIELD, "too many changes (cambios) for one event; send them in several messages"
-            )
+        check_event_size(len(msgpack.packb(event)))
         self._verify_event(event, closures)
         return event
 
@@ -416,7 +413,14 @@ class _CorrectionAttempt:
         if calendar is None or not rooms & self._term.taken_by_other_terms(new_times):
             return
         room = self._catalog.ids[position]
-        for user in chain(*(self._room_users_in_other_terms.get(part, ()) for part in positions_in(rooms))):
+        # Both terms may close the same rooms, which is no collision. One search serves all those rooms.
+        searched_rooms = self._closure_rooms if is_closure else rooms
+        if searched_rooms not in self._other_users:
+            self._other_users[searched_rooms] = users_in_other_terms(
+                self._state, self._term, calendar, rooms=searched_rooms
+            )
+        users = self._other_users[searched_rooms]
+        for user in chain(*(users.get(part, ()) for part in positions_in(rooms))):
             if user.transaction in self.displaced_requests:
                 continue
             if user.times.overlaps(new_times) and (user.transaction or not is_closure):
@@ -429,11 +433,6 @@ class _CorrectionAttempt:
                     commands.NOT_FREE, DetailedReason.of(text, ReasonCode.ROOM_IN_OTHER_TERM, values)
                 )
 
-    @cached_property
-    def _room_users_in_other_terms(self) -> dict[int, list[RoomUser]]:
-        assert self._term.calendar is not None
-        return users_in_other_terms(self._state, self._term, self._term.calendar)
-
     def _take_room(self, free_rooms: FreeRooms, room: int, times: Times, hours: Hours) -> None:
         self._check_free(free_rooms, self._catalog.bits[room], room, times, hours)
         free_rooms.take_during(self._catalog.bits[room], times, hours)
@@ -444,7 +443,7 @@ class _CorrectionAttempt:
         if not blocked_rooms:
             return
         room, wanted_times = self._catalog.ids[position], free_rooms.effective_times(times, hours)
-        for allocation, other, placed_times in self._state.occupants(self._term):
+        for allocation, other, placed_times in self._state.occupants(self._term, blocked_rooms):
             if not self._catalog.bits[other] & blocked_rooms or allocation[:2] in self.displaced_requests:
                 continue
             staying_times, own_hours = placed_times, allocation.hours

@@ -24,7 +24,7 @@ from projections.rooms.decisions.reserve import (
     invalid_result,
     term_opening_events,
 )
-from projections.rooms.decisions.room_users import users_by_room, users_in_other_terms
+from projections.rooms.decisions.room_users import rooms_contested_by_other_terms, users_by_room, users_in_other_terms
 from projections.rooms.decisions.scratch_occupancy import describe_occupant
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
@@ -94,9 +94,9 @@ def _replace_room_list(
         )
     if catalog.catalog_id == term.catalog.catalog_id:
         return ReadResult(reply)
-    affected_allocations = list(_affected_allocations(state, term, catalog))
     release_events = []
     if term.catalog.is_sample and not keeps_allocations:
+        affected_allocations = list(_affected_allocations(state, term, catalog))
         release_events = [
             event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
             for allocation, _ in affected_allocations
@@ -105,10 +105,10 @@ def _replace_room_list(
             sample_refusal := _sample_rooms_in_use_reason(state, term, affected_allocations, release_events)
         ) is not None:
             return Refused(Result(transaction_id, commands.UNAVAILABLE, *sample_refusal))
-    elif affected_allocations:
-        reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
+    elif first_affected := next(_affected_allocations(state, term, catalog), None):
+        reason = _room_in_use_reason(state, term, new_list, names, *first_affected)
         return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
-    positions = tuple(sorted(map(term.catalog.ids.index, names)))
+    positions = tuple(position for position, room in enumerate(term.catalog.ids) if room in names)
     if (collision := _rename_collision_reason(state, term, catalog, positions)) is not None:
         return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, collision))
     relisted_event = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
@@ -141,9 +141,12 @@ def _rename_collision_reason(
     """Return a reason if a room's new name makes it the same room as one that an overlapping term uses at its times."""
     if not (renamed_rooms and term.neighbors and term.calendar):
         return None
-    users = users_by_room(state, term, term.calendar)
-    other_users = users_in_other_terms(state, term, term.calendar, catalog)
+    contested_rooms = rooms_contested_by_other_terms(state, term, term.calendar, catalog)
     for room in renamed_rooms:
+        if not contested_rooms >> room & 1:
+            continue
+        users = users_by_room(state, term, term.calendar, 1 << room)
+        other_users = users_in_other_terms(state, term, term.calendar, catalog, 1 << room)
         for user, other in product(users.get(room, ()), other_users.get(room, ())):
             if (user.transaction or other.transaction) and user.times.overlaps(other.times):
                 day = term.calendar.occurrences(user.times & other.times)[0].day
@@ -159,7 +162,7 @@ def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> It
 
     A room is changed if its kind (classroom or lab) or the rooms that it combines differ.
     """
-    for allocation in state.allocations(term):
+    for allocation in state.allocations(term, term.rooms_changed_by(catalog)):
         for position in allocation.positions:
             if not catalog.has_unchanged_room(position, term.catalog):
                 yield allocation, position

@@ -50,13 +50,13 @@ def _latest_request(
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     latest_request, latest_seq = None, 0
-    for (_, request_id), outcome in state.confirmed_outcomes(term, command.faculty_id):
-        if outcome.program_id == command.program_id and outcome.seq > latest_seq:
-            latest_seq = outcome.seq
-            latest_request = (
-                transaction_id_of(request_id),
-                (outcome.asked_classrooms, outcome.asked_labs, outcome.fit.identity),
-            )
+    if (allocation := state.latest_allocation(term, program)) is not None:
+        (_, request_id), outcome = allocation
+        latest_seq = outcome.seq
+        latest_request = (
+            transaction_id_of(request_id),
+            (outcome.asked_classrooms, outcome.asked_labs, outcome.fit.identity),
+        )
     for hold in state.holds.holds_in_term(term):
         reserved_event = hold.reserved
         if (reserved_event.faculty_id, reserved_event.program_id) == program and hold.seq > latest_seq:

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from functools import lru_cache
-from typing import Final
-
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
@@ -25,18 +22,12 @@ from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.periods import NEVER, Period, Times, union
 from projections.rooms.domain.placements import remaining_after_release, whole_meetings
-from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
+from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import correction_event, event_of
 from projections.rooms.state import outcomes
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel, placements_of
-
-_UNAFFECTED_DEFAULTS: Final = {
-    name: getattr(ANY, name) for name in ("seats", "needs", "wishes", "group", "also", "details", "origin", "name")
-}
-"""The fields of `Requirements` that cancelling meetings neither reads nor changes, with their defaults."""
 
 
 def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) -> Decision:
@@ -98,22 +89,15 @@ def _cancellation_event(
     assert term.calendar is not None
     if skipped == requested_times(term.calendar, outcome.hours):
         raise InvalidDates("no meeting would return; give periods (cuando) that include one")
-    unaffected = {name: getattr(outcome.fit, name) for name in _UNAFFECTED_DEFAULTS}
-    requirements = _with_cancelled_meetings(outcome.fit._replace(**_UNAFFECTED_DEFAULTS), skipped, term.calendar)
-    requirements = requirements._replace(**unaffected)
+    meetings = term.calendar.occurrences(skipped)
+    scope = DateScope(skipped, meetings[0].day, meetings[-1].day)
+    requirements = apply_amendment(outcome.fit, Amendment(0, "", cancels=True), scope, term.calendar)
     if (field := bad_requirements_field(requirements)) is not None:
         raise InvalidDates(bad_field_reason(field))
     amended = events.Amended.from_difference(key, outcome.fit, requirements)
     correction = events.Corrected(term.number, (), (), (), command.reason, skipped.periods(), (amended,))
     # Each correction needs its own id. A release is reversed only once, and no client's id may contain a tab.
     return correction_event(correction, command.actor, f"reinstatement\t{command.released_seq}")
-
-
-@lru_cache(maxsize=512)  # an undo reinstates thousands of bookings, which have few distinct times
-def _with_cancelled_meetings(requirements: Requirements, skipped: Times, calendar: TermCalendar) -> Requirements:
-    meetings = calendar.occurrences(skipped)
-    scope = DateScope(skipped, meetings[0].day, meetings[-1].day)
-    return apply_amendment(requirements, Amendment(0, "", cancels=True), scope, calendar)
 
 
 def _taken_room_reason(

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Final
 
+import msgpack
+
+from es.limits import ENTRY_BYTES_MAX
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.decisions.amendments import apply_amendment
@@ -15,6 +19,7 @@ from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_RE
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import (
     Move,
@@ -36,12 +41,12 @@ from projections.rooms.domain.term_calendar import (
     times_within_term,
 )
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import is_operator
+from projections.rooms.events import Amended, is_operator
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
-from projections.rooms.state.write_model import WriteModel
+from projections.rooms.state.write_model import WriteModel, placements_of
 
 BOUNDARIES_MAX: Final = 100
 """Maximum number of points in the week at which a room's closures, or an all-week request's placements, start or end.
@@ -125,8 +130,19 @@ class Step:
     result: list[Move] = field(default_factory=list)
 
 
+def check_event_size(size_bytes: int) -> None:
+    if size_bytes > ENTRY_BYTES_MAX:
+        message = "too many changes (cambios) for one event; send them in several messages"
+        raise CorrectionRefused(commands.BAD_FIELD, message)
+
+
+@lru_cache(maxsize=16)
+def _positions_by_id(catalog: Catalog) -> dict[str, int]:
+    return {room: position for position, room in enumerate(catalog.ids)}
+
+
 def position_of(catalog: Catalog, room: str) -> int:
-    position = catalog.ids.index(room) if room in catalog.ids else None
+    position = _positions_by_id(catalog).get(room)
     if position is None or position in catalog.missing:
         raise CorrectionRefused(commands.NO_SUCH_ROOM, f"the term has no room {room}")
     return position
@@ -180,6 +196,9 @@ class RequestedChanges:
         self.scope = self._closure_scope()
         self.sections: dict[TransactionKey, AffectedAllocation] = {}
         self.steps: list[Step] = []
+        self.amendments: list[Amended] = []
+        self._event_bytes_min = 0
+        self._scopes: dict[tuple[Hours, bool], DateScope] = {}
         for amendment in command.amendments:
             self._add_amendment(Amendment(*amendment))
         for change in command.changes:
@@ -231,7 +250,7 @@ class RequestedChanges:
                 position_of(term.catalog, room)
             problem = f"has no room {room} now" if room else "was released"
             raise CorrectionRefused(commands.OVERTAKEN, f"{label} {problem}")
-        requirements, placements = self._state.placements(key)
+        requirements, placements = outcome.fit, placements_of(outcome, term.split.get(key))
         self.sections[key] = AffectedAllocation(
             key,
             label,
@@ -239,7 +258,7 @@ class RequestedChanges:
             requirements,
             placements,
             placements,
-            scope=self._date_scope.for_request(requirements, term.calendar).times,
+            scope=self._scope_for(requirements).times,
             calendar=term.calendar,
         )
         return self.sections[key]
@@ -273,16 +292,29 @@ class RequestedChanges:
         if calendar is not None and is_checked and not requested_times(calendar, requirements.times):
             message = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
             raise CorrectionRefused(commands.BAD_FIELD, message)
+        if requirements != section.stored.fit:
+            self.amendments.append(Amended.from_difference(section.key, section.stored.fit, requirements))
+            self._count_event_bytes(self.amendments[-1])
+
+    def _count_event_bytes(self, part: tuple[object, ...]) -> None:
+        """Count a part that the event must contain, so that an oversized one is refused before any room is sought."""
+        self._event_bytes_min += len(msgpack.packb(part))
+        check_event_size(self._event_bytes_min)
+
+    def _scope_for(self, requirements: Requirements) -> DateScope:
+        key = requirements.times, bool(requirements.hours)
+        if key not in self._scopes:
+            self._scopes[key] = self._date_scope.for_request(requirements, self._term.calendar)
+        return self._scopes[key]
 
     def _amended_requirements(self, old: Requirements, amendment: Amendment) -> Requirements:
-        default_scope, calendar = self._date_scope, self._term.calendar
-        scope = default_scope.for_request(old, calendar)
+        scope, calendar = self._scope_for(old), self._term.calendar
         new = apply_amendment(old, amendment, scope, calendar)
         # A section that has not met yet must not get a past either: new hours may fall on an earlier day of this week,
         # a last day may leave only meetings in breaks, which then take place, and removing its start names no past day.
         removes_start = amendment.weeks == 0 or amendment.first == ""
         if old.hours and (amendment.hours or amendment.last or removes_start):
-            new_scope = default_scope.for_request(new, calendar)
+            new_scope = self._scope_for(new)
             if scope.times - new_scope.times:
                 return apply_amendment(
                     old, amendment, new_scope._replace(times=new_scope.times & scope.times), calendar
@@ -315,6 +347,9 @@ class RequestedChanges:
             if change.to is None:
                 return  # the section does not meet on these dates, so it needs no other room
             raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} does not meet on these dates")
+        # A section's further changes may merge with its first, and an amended section may get its own room again.
+        if move.room != move.to and not section.steps and not section.is_amended:
+            self._count_event_bytes(section.key)
         self.add(Step(section, move, is_open=change.to is None))
 
     def _move_out_of_room(self, section: AffectedAllocation, change: PlacementChange) -> Move:

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from projections.rooms.commands import DetailedReason, ReasonCode
 from projections.rooms.decisions.field_validation import truncate_reason
 from projections.rooms.decisions.scratch_occupancy import section_name
-from projections.rooms.domain.catalog import Catalog, positions_in
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, positions_in
+from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, requested_times, times_within_term
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
+
+_ROOMS_PER_SEARCH: Final = 8
+"""Collisions are sought in a few rooms at a time, because a refusal needs only the first."""
 
 
 class RoomUser(NamedTuple):
@@ -27,30 +30,41 @@ class RoomUser(NamedTuple):
     """The times in effect, in the weeks of the calendar that the caller asked about."""
 
 
-def users_by_room(state: WriteModel, term: Term, calendar: TermCalendar) -> dict[int, list[RoomUser]]:
-    """Return the users of each single room of a term, if it had this calendar."""
+def users_by_room(
+    state: WriteModel, term: Term, calendar: TermCalendar, rooms: int = ALL_ROOMS
+) -> dict[int, list[RoomUser]]:
+    """Return the users of each of these single rooms of a term, if it had this calendar."""
     users = defaultdict[int, list[RoomUser]](list)
-    for room in (*term.closures, *positions_in(term.closed)):
-        users[room].append(RoomUser(term, None, times_within_term(calendar, term.closed_times(room))))
-    for allocation, position, placed_times in state.occupants(term):
-        times = times_within_term(calendar, placed_times, is_weekly(allocation.hours))
-        for room in positions_in(term.catalog.bits[position]):
-            users[room].append(RoomUser(term, (allocation.faculty_id, allocation.request_id), times))
+    for room, user in _each_user(state, term, calendar, rooms):
+        users[room].append(user)
     return dict(users)
 
 
+def _each_user(state: WriteModel, term: Term, calendar: TermCalendar, rooms: int) -> Iterator[tuple[int, RoomUser]]:
+    if not rooms:
+        return
+    for room in (*term.closures, *positions_in(term.closed)):
+        if rooms >> room & 1:
+            yield room, RoomUser(term, None, times_within_term(calendar, term.closed_times(room)))
+    for allocation, position, placed_times in state.occupants(term, rooms):
+        times = times_within_term(calendar, placed_times, is_weekly(allocation.hours))
+        for room in positions_in(term.catalog.bits[position] & rooms):
+            yield room, RoomUser(term, (allocation.faculty_id, allocation.request_id), times)
+
+
 def users_in_other_terms(
-    state: WriteModel, term: Term, calendar: TermCalendar, catalog: Catalog | None = None
+    state: WriteModel, term: Term, calendar: TermCalendar, catalog: Catalog | None = None, rooms: int = ALL_ROOMS
 ) -> dict[int, list[RoomUser]]:
     """Return the users that overlapping terms have for a term's single rooms, if it had this calendar and catalog."""
-    users = defaultdict[int, list[RoomUser]](list)
+    users, catalog = defaultdict[int, list[RoomUser]](list), catalog or term.catalog
     for other in state.overlapping_terms(term.name, calendar):
         assert other.calendar is not None
-        for other_room, other_users in users_by_room(state, other, other.calendar).items():
+        other_rooms = translate_room_mask(rooms, catalog, other.catalog)
+        for other_room, other_users in users_by_room(state, other, other.calendar, other_rooms).items():
             converted = [
                 user._replace(times=other.calendar.convert_to_calendar(user.times, calendar)) for user in other_users
             ]
-            for room in positions_in(translate_room_mask(1 << other_room, other.catalog, catalog or term.catalog)):
+            for room in positions_in(translate_room_mask(1 << other_room, other.catalog, catalog) & rooms):
                 users[room] += converted
     return dict(users)
 
@@ -105,8 +119,35 @@ class Collision(NamedTuple):
 
 def collisions(state: WriteModel, term: Term, calendar: TermCalendar) -> Iterator[Collision]:
     """Yield the collisions that a term would have with this calendar. Two closures do not collide."""
-    other_term_users = users_in_other_terms(state, term, calendar)
-    for room, users in users_by_room(state, term, calendar).items():
+    _, rooms = term.timetable.with_calendar(calendar, state.hourly_rooms(term), term.dated_occupancy(calendar))
+    rooms |= rooms_contested_by_other_terms(state, term, calendar, term.catalog)
+    batch = 0
+    for room, _ in _each_user(state, term, calendar, rooms):
+        batch |= rooms & 1 << room
+        if batch.bit_count() == _ROOMS_PER_SEARCH:
+            yield from collisions_in_rooms(state, term, calendar, batch)
+            rooms, batch = rooms & ~batch, 0
+    yield from collisions_in_rooms(state, term, calendar, batch)
+
+
+def rooms_contested_by_other_terms(state: WriteModel, term: Term, calendar: TermCalendar, catalog: Catalog) -> int:
+    """Return the single rooms that a term with this calendar and catalog would use or close while another term does."""
+    other_terms = state.overlapping_terms(term.name, calendar)
+    if not other_terms:
+        return 0
+    occupancy = [(term.held | term.confirmed | term.closed, ALWAYS), *term.dated_occupancy(calendar)]
+    occupancy += [(rooms, requested_times(calendar, hours)) for rooms, hours in state.hourly_rooms(term)]
+    contested_rooms = 0
+    for other in other_terms:
+        for rooms, times in occupancy:
+            contested_rooms |= rooms & other.rooms_taken_during(times, calendar, catalog)
+    return contested_rooms
+
+
+def collisions_in_rooms(state: WriteModel, term: Term, calendar: TermCalendar, rooms: int) -> Iterator[Collision]:
+    """Yield the `collisions` in some single rooms, by comparing all their users."""
+    other_term_users = users_in_other_terms(state, term, calendar, rooms=rooms)
+    for room, users in users_by_room(state, term, calendar, rooms).items():
         for index, user in enumerate(users):
             for other in (*users[:index], *other_term_users.get(room, ())):
                 if (user.transaction or other.transaction) and user.times.overlaps(other.times):

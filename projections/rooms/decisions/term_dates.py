@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from datetime import date
-from typing import Any, Final, NamedTuple
+from itertools import islice
+from typing import Any, Final
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
@@ -14,7 +15,7 @@ from projections.rooms.commands import DetailedReason, ReasonCode, Result, SetTe
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.quotas import find_exceeded_term_quota
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result, term_opening_events
-from projections.rooms.decisions.room_users import Collision, collisions
+from projections.rooms.decisions.room_users import Collision, collisions, collisions_in_rooms
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.meeting_times import format_time_of_day, weeks_in
 from projections.rooms.domain.periods import Times
@@ -29,8 +30,9 @@ from projections.rooms.domain.term_calendar import (
     parse_date,
     requested_times,
 )
-from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.transaction_ids import decode_lookup_key, request_id_of
 from projections.rooms.event_encoding import event_of
+from projections.rooms.state.allocation_index import Schedule, schedule_of
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
@@ -110,7 +112,7 @@ def changed_calendar(before: TermCalendar | None, command: SetTermDates) -> Term
 
 def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:
     """Return why an open term cannot get this calendar, or None if it can."""
-    bookings = list(_week_limited_bookings(state, term))
+    bookings = _WeekNumberedBookings(state, term)
     return (
         _moved_week_one_reason(state, term, calendar, bookings)
         or _dropped_meetings_reason(state, calendar, bookings)
@@ -118,31 +120,35 @@ def _refusal_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> st
     )
 
 
-class _WeekNumberedRequest(NamedTuple):
-    """A request whose meetings are stored by week number, and the calendar that gave those weeks their dates."""
+class _WeekNumberedBookings:
+    """The bookings and holds whose meetings are stored by week number, grouped by their schedules."""
 
-    transaction: TransactionKey
-    requirements: Requirements
-    calendar: TermCalendar
+    def __init__(self, state: WriteModel, term: Term) -> None:
+        self._term = term
+        self._unindexed = {key: schedule_of(outcome.fit) for key, outcome in state.outcomes_without_rooms(term)}
+        for hold in state.holds.holds_in_term(term):
+            requirements = events.recorded_requirements_of(hold.reserved) or ANY
+            self._unindexed[hold.reserved.faculty_id, hold.request_id] = schedule_of(requirements)
+        self.calendars: dict[Schedule, TermCalendar] = {}
+        """For each schedule, the calendar that gave its weeks their dates."""
+        for schedule in (*term.index.by_schedule, *self._unindexed.values()):
+            if weeks_in(schedule.hours):
+                calendar = term.calendar or week_numbering_calendar(Requirements(term_start=schedule.term_start), None)
+                if calendar is not None:
+                    self.calendars[schedule] = calendar
 
-
-def _week_limited_bookings(state: WriteModel, term: Term) -> Iterator[_WeekNumberedRequest]:
-    confirmed_requests = (*state.confirmed_outcomes(term), *state.outcomes_without_rooms(term))
-    requests = [(transaction, outcome.fit) for transaction, outcome in confirmed_requests]
-    for hold in state.holds.holds_in_term(term):
-        requests.append(
-            ((hold.reserved.faculty_id, hold.request_id), events.recorded_requirements_of(hold.reserved) or ANY)
-        )
-    for transaction, requirements in requests:
-        if (
-            weeks_in(requirements.times)
-            and (calendar := week_numbering_calendar(requirements, term.calendar)) is not None
-        ):
-            yield _WeekNumberedRequest(transaction, requirements, calendar)
+    def with_schedules(self, schedules: Collection[Schedule]) -> dict[TransactionKey, Schedule]:
+        """Return the bookings that have one of these schedules, in the order in which they got their rooms."""
+        term, schedules_by_key = self._term, dict[bytes, Schedule]()
+        for schedule in schedules:
+            schedules_by_key |= dict.fromkeys(term.index.by_schedule.get(schedule, ()), schedule)
+        keys = filter(schedules_by_key.__contains__, term.allocation_keys())
+        bookings = {decode_lookup_key(key, term.long_ids): schedules_by_key[key] for key in keys}
+        return bookings | {key: schedule for key, schedule in self._unindexed.items() if schedule in schedules}
 
 
 def _moved_week_one_reason(
-    state: WriteModel, term: Term, calendar: TermCalendar, bookings: Sequence[_WeekNumberedRequest]
+    state: WriteModel, term: Term, calendar: TermCalendar, bookings: _WeekNumberedBookings
 ) -> str | None:
     """Return a reason if the new dates would shift limited corrections or bookings, which are stored by week number."""
     old_calendar = term.calendar
@@ -156,61 +162,62 @@ def _moved_week_one_reason(
             f"week 1 must still begin on {week_one}, because rooms have been closed, moved or released for some dates"
         )
         return DetailedReason.of(text, ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one})
-    shifted = {
-        booking: meetings[0].day
-        for booking in bookings
-        if booking.calendar.week_one_start != calendar.week_one_start
-        and (meetings := booking.calendar.occurrences(Times.of(booking.requirements.times)))
+    first_days = {
+        schedule: meetings[0].day
+        for schedule, own_calendar in bookings.calendars.items()
+        if own_calendar.week_one_start != calendar.week_one_start
+        and (meetings := own_calendar.occurrences(Times.of(schedule.hours)))
     }
-    if not shifted:
+    if not first_days:
         return None
-    week_one = str(next(iter(shifted)).calendar.week_one_start)
-    values, names = _describe_bookings(state, shifted)
+    shifted = bookings.with_schedules(first_days)
+    week_one = str(bookings.calendars[next(iter(shifted.values()))].week_one_start)
+    values, names = _describe_bookings(state, shifted, first_days)
     text = f"week 1 must begin on {week_one}, because these bookings would move to other dates: {names}"
     return DetailedReason.of(truncate_reason(text), ReasonCode.WEEK_ONE_FIXED, values | {"week_one": week_one})
 
 
-def _dropped_meetings_reason(
-    state: WriteModel, calendar: TermCalendar, bookings: Sequence[_WeekNumberedRequest]
-) -> str | None:
+def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings: _WeekNumberedBookings) -> str | None:
     """Return a reason if bookings for specific dates would lose meetings that fall outside the new dates.
 
     A series, like a request for all week, follows the term's first and last day unless it has its own.
     """
     dropped = {}
-    for booking in bookings:
-        requirements, hours = booking.requirements, booking.requirements.times
-        lost_times = requested_times(booking.calendar, hours) - calendar.days(calendar.first, calendar.last)
-        if (is_weekly(hours) or not requirements.hours) and requested_times(calendar, hours):
-            has_own_end = requirements.last or requirements.weeks
+    for schedule, own_calendar in bookings.calendars.items():
+        hours = schedule.hours
+        lost_times = requested_times(own_calendar, hours) - calendar.days(calendar.first, calendar.last)
+        if lost_times and (is_weekly(hours) or schedule.is_all_day) and requested_times(calendar, hours):
             lost_times &= calendar.days(
-                None if requirements.first else calendar.first, None if has_own_end else calendar.last
+                None if schedule.has_own_start else calendar.first, None if schedule.has_own_end else calendar.last
             )
-        days = [occurrence.day for occurrence in booking.calendar.occurrences(lost_times)]
+        days = [occurrence.day for occurrence in own_calendar.occurrences(lost_times)]
         # Meetings of a series that were moved to another time are on specific dates too.
-        days += [day for text, _, _ in requirements.dates if (day := parse_date(text)) not in calendar]
+        days += [day for day in map(parse_date, schedule.dates) if day not in calendar]
         if days:
-            dropped[booking] = min(days)
+            dropped[schedule] = min(days)
     if not dropped:
         return None
-    values, names = _describe_bookings(state, dropped)
+    values, names = _describe_bookings(state, bookings.with_schedules(dropped), dropped)
     text = f"these bookings would lose meetings outside the new dates; cancel or move them first: {names}"
     return DetailedReason.of(truncate_reason(text), ReasonCode.DATES_DROPPED, values)
 
 
-def _describe_bookings(state: WriteModel, days: Mapping[_WeekNumberedRequest, date]) -> tuple[dict[str, Any], str]:
+def _describe_bookings(
+    state: WriteModel, bookings: Mapping[TransactionKey, Schedule], days: Mapping[Schedule, date]
+) -> tuple[dict[str, Any], str]:
     """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
     section_days = [
-        (truncate_reason(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()
-    ][:_NAMED_MAX]
+        (truncate_reason(section_name(state, transaction)), str(days[schedule]))
+        for transaction, schedule in islice(bookings.items(), _NAMED_MAX)
+    ]
     values = {
         "section": section_days[0][0],
         "date": section_days[0][1],
         "sections": [name for name, _ in section_days],
         "dates": [day for _, day in section_days],
-        "more": len(days) - len(section_days),
+        "more": len(bookings) - len(section_days),
     }
-    holds = (state.holds.find(*booking.transaction) for booking in days)
+    holds = (state.holds.find(*transaction) for transaction in bookings)
     if request := next((hold for hold in holds if hold is not None and hold.is_request), None):
         values["request"] = request.seq
     return values, ", ".join(f"{name} on {day}" for name, day in section_days)
@@ -225,11 +232,12 @@ def _conflict_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> s
     def key(collision: Collision) -> tuple[object, ...]:
         return collision.room, collision.user.transaction, collision.other.term.name, collision.other.transaction
 
-    existing = defaultdict[object, Times](Times)
-    if term.neighbors and term.calendar is not None:
-        for collision in collisions(state, term, term.calendar):
-            existing[key(collision)] |= term.calendar.convert_to_calendar(collision.times, calendar)
+    existing, room = defaultdict[object, Times](Times), None
     for collision in collisions(state, term, calendar):
+        if collision.room != room and term.neighbors and term.calendar is not None:
+            room = collision.room
+            for old in collisions_in_rooms(state, term, term.calendar, 1 << room):
+                existing[key(old)] |= term.calendar.convert_to_calendar(old.times, calendar)
         if new_times := collision.times - existing[key(collision)]:
             day, start, _ = calendar.occurrences(new_times)[0]
             transactions = [user.transaction for user in (collision.user, collision.other) if user.transaction]

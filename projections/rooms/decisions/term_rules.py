@@ -10,9 +10,11 @@ from projections.rooms.decisions.reserve import DecisionSettings, configured_dat
 from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.decisions.term_dates import answer_before_term_change, open_configured_term
 from projections.rooms.domain.event_declarations import required_level
-from projections.rooms.domain.term_rules import TermRules, matches_any_name
+from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of
+from projections.rooms.policies.best_fit import catalog_index
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -26,7 +28,7 @@ def set_term_rules(state: WriteModel, settings: DecisionSettings, command: SetTe
     term = state.terms.get(command.term)
     catalog, old_rules = (settings.catalog, None) if term is None else (term.catalog, term.rules)
     for name in (*(command.request_rooms or ()), *(command.without_approval or ())):
-        if not any(matches_any_name(room, [name]) for room in catalog.current_rooms):
+        if normalize_name(name) not in catalog_index(catalog).labelled:
             reason = truncate_reason(f"the term has no room, building or label {name}; see `aulario room list`")
             return ReadResult(invalid_result(transaction_id, commands.NO_SUCH_ROOM, reason))
     rules, reply = changed_rules(old_rules, command), TermChangeResult(transaction_id, command.term)

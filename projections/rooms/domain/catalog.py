@@ -33,6 +33,9 @@ LAB: Final = "lab"
 KINDS: Final = (CLASSROOM, LAB)
 SEATS_MAX: Final = 10_000
 
+ALL_ROOMS: Final = -1
+"""A bitmask that contains every room of any catalog."""
+
 _CATALOG_BYTES_MAX = ENTRY_BYTES_MAX - 64
 """A catalog and its id must fit into one event."""
 
@@ -247,8 +250,10 @@ class Catalog:
         offered_rooms = {room.id: room for room in listed.current_rooms}
         rooms = []
         for room in self.rooms:
-            parts = tuple(names.get(part, part) for part in room.parts)
-            renamed_room = room._replace(id=names.get(room.id, room.id), parts=parts)
+            renamed_room = room
+            if room.parts or room.id in names:
+                parts = tuple(names.get(part, part) for part in room.parts)
+                renamed_room = room._replace(id=names.get(room.id, room.id), parts=parts)
             rooms.append(offered_rooms.pop(renamed_room.id, renamed_room))
         listed_ids = {room.id for room in listed.current_rooms}
         missing_positions = frozenset(position for position, room in enumerate(rooms) if room.id not in listed_ids)
@@ -310,7 +315,7 @@ class Catalog:
         bits = self.bits
         rooms = 0
         for position in positions:
-            rooms |= bits[position]
+            rooms = rooms | bits[position] if rooms else bits[position]  # a single room's bitmask stays shared
         return rooms
 
 

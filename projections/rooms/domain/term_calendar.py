@@ -191,13 +191,7 @@ class TermCalendar:
 
         An end that is None stays open, so that the set still applies if the term is extended.
         """
-        weeks_by_day = []
-        for weekday in range(len(DAYS)):
-            start = self.date_of(1, weekday)
-            skipped = 0 if first is None else -((start - first).days // len(DAYS))
-            count = WEEKS_MAX if last is None else (last - start).days // len(DAYS) + 1
-            weeks_by_day.append((1 << min(max(count, 0), WEEKS_MAX)) - 1 & -1 << max(skipped, 0))
-        return ALWAYS.on_days(weeks_by_day)
+        return _whole_days(self, first, last)
 
     def has_past_days(self, today: date) -> bool:
         """Return whether the term is running and some of its days are over, so that changes apply from `today`."""
@@ -239,6 +233,17 @@ class TermCalendar:
             day = first + timedelta(offset)
             weeks[day.weekday()] |= 1 << self.week_of(day) - 1
         return tuple(weeks)
+
+
+@lru_cache(maxsize=256)  # a correction asks again for each of its sections
+def _whole_days(calendar: TermCalendar, first: date | None, last: date | None) -> Times:
+    weeks_by_day = []
+    for weekday in range(len(DAYS)):
+        start = calendar.date_of(1, weekday)
+        skipped = 0 if first is None else -((start - first).days // len(DAYS))
+        count = WEEKS_MAX if last is None else (last - start).days // len(DAYS) + 1
+        weeks_by_day.append((1 << min(max(count, 0), WEEKS_MAX)) - 1 & -1 << max(skipped, 0))
+    return ALWAYS.on_days(weeks_by_day)
 
 
 @lru_cache(maxsize=512)  # the bookings of one import have few distinct times

@@ -134,10 +134,11 @@ class TermRules(NamedTuple):
 
     def with_renamed_rooms(self, new_ids: Mapping[str, str], catalog: Catalog) -> TermRules:
         """Replace the old ids of renamed rooms, except those that also name a building or label in `catalog`."""
+        known_names = names_of_rooms(catalog.current_rooms) if new_ids else set()
         replacements = {
             normalize_name(old_id): new_id
             for old_id, new_id in new_ids.items()
-            if not any(matches_any_name(room, [old_id]) for room in catalog.current_rooms)
+            if normalize_name(old_id) not in known_names
         }
         request_rooms, without_approval = (
             tuple(replacements.get(normalize_name(name), name) for name in names)
@@ -148,8 +149,12 @@ class TermRules(NamedTuple):
 
 def matches_any_name(room: Room, names: Iterable[str]) -> bool:
     """Return whether one of the names is the room's id, building or label."""
-    room_names = set(map(normalize_name, (room.id, room.building, *room.labels)))
-    return not room_names.isdisjoint(map(normalize_name, names))
+    return not names_of_rooms([room]).isdisjoint(map(normalize_name, names))
+
+
+def names_of_rooms(rooms: Iterable[Room]) -> set[str]:
+    """Return the normalized ids, buildings and labels of these rooms."""
+    return {normalize_name(name) for room in rooms for name in (room.id, room.building, *room.labels)}
 
 
 def owner_of(name: str) -> str:

@@ -157,6 +157,14 @@ def is_released(data: bytes) -> bool:
     return len(values) > _RELEASED and values[_RELEASED] != 0
 
 
+def completion_order(data: bytes) -> bytes:
+    """Return a key that sorts stored outcomes by `seq`, without unpacking them.
+
+    The array's header and `ending` take one byte each, and MessagePack's unsigned integers sort like their bytes.
+    """
+    return data[2:11]
+
+
 def unpack(data: bytes) -> TransactionOutcome:
     """Deserialize the stored outcome of a completed room request."""
     values = msgpack.unpackb(data, use_list=False)

@@ -6,13 +6,16 @@ that no room was lost (requirement A14).
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.term_rules import TermRules
+from projections.rooms.domain.transaction_ids import transaction_lookup_key
 from projections.rooms.events import Reserved
-from projections.rooms.state.term import ClosedTermTotals, Term
+from projections.rooms.state.allocation_index import schedule_of
+from projections.rooms.state.term import ClosedTermTotals, Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel, build_room_set, unsplit_rooms
 
 LAYOUT: Final = 4
@@ -100,10 +103,7 @@ def load(saved: Any) -> WriteModel:
         if number in dates:
             term.restore_dates(dates[number])
             state.link_overlapping_terms(term)
-        for transaction in allocation_keys:
-            outcome = state.find_outcome(*transaction)
-            assert outcome is not None, "an allocation in an open term has no stored outcome"
-            term.allocate(unsplit_rooms(term, transaction, outcome), transaction)
+        _restore_allocations(state, term, allocation_keys)
         term.alerts = set(alerts)
     for number, rules, requests in dates.get(_RULES, ()):
         state.set_rules(state.term_by_number(number), TermRules(*rules))
@@ -118,6 +118,18 @@ def load(saved: Any) -> WriteModel:
         is_request = bool(term.requests.owner_of((reserved_event.faculty_id, request_id)))
         state.holds.add_hold(request_id, reserved_event, term, rooms, seq, deadline_us, is_request)
     return state
+
+
+def _restore_allocations(state: WriteModel, term: Term, transactions: Iterable[TransactionKey]) -> None:
+    # The indexes share their keys with the session table, to save memory.
+    shared_keys = {key: key for key, _ in state.sessions.items_in(term.number)}
+    for transaction in transactions:
+        outcome = state.find_outcome(*transaction)
+        assert outcome is not None, "an allocation in an open term has no stored outcome"
+        key, rooms = shared_keys[transaction_lookup_key(*transaction)], unsplit_rooms(term, transaction, outcome)
+        term.takers[key] = None
+        term.allocate(rooms, transaction)
+        term.index.add(key, (transaction[0], outcome.program_id), schedule_of(outcome.fit), rooms.mask)
 
 
 def _mask_to_bytes(room_mask: int) -> bytes:

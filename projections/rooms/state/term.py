@@ -5,7 +5,9 @@ Also checks that every room is accounted for (requirement A14).
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import chain
 from typing import Any, NamedTuple
 
@@ -14,16 +16,19 @@ from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.meeting_times import (
     Hours,
 )
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Span, Times
 from projections.rooms.domain.placements import Placement, Placements
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times, times_within_term
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import has_digest, transaction_lookup_key
+from projections.rooms.state.allocation_index import AllocationIndex, merge_room_masks
 from projections.rooms.state.owned_requests import OwnedRequests
 from projections.rooms.state.quota_usage import Pair
 from projections.rooms.state.timetable import Timetable as Timetable
+
+_convert_to_calendar = lru_cache(maxsize=1_024)(TermCalendar.convert_to_calendar)
 
 
 class RoomSet(NamedTuple):
@@ -102,8 +107,8 @@ class Term:
     in exactly one set (requirement A14).
 
     - `timetable`: the shared rooms
-    - `takers`: the length-prefixed `transaction_lookup_key` of each transaction with an allocation, in the order in
-      which they got their rooms; it includes allocations that have since been released
+    - `takers`: the `transaction_lookup_key` of each transaction that has rooms, in the order in which they got them
+    - `index`: the same keys by room, program and schedule; `WriteModel` maintains it
     - `long_ids`: the full request id for each of those keys that holds only a hash of a long id
     - `shared_classrooms`, `shared_labs`: single rooms allocated by the hour, counted once per allocation
     - `transactions`: the number of stored transactions
@@ -122,9 +127,9 @@ class Term:
 
     __slots__ = (
         "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
-        "held", "held_classrooms", "held_labs", "holds", "is_listed", "long_ids", "mobile", "name", "neighbors",
-        "number", "opener", "past", "reinstatable", "requested", "requests", "rules", "shared_classrooms",
-        "shared_labs", "split", "takers", "timetable", "transactions",
+        "held", "held_classrooms", "held_labs", "holds", "index", "is_listed", "long_ids", "mobile", "name",
+        "neighbors", "number", "opener", "past", "reinstatable", "requested", "requests", "rules",
+        "shared_classrooms", "shared_labs", "split", "takers", "timetable", "transactions",
     )  # fmt: skip
 
     def __init__(self, name: str, number: int, catalog: Catalog) -> None:
@@ -147,7 +152,8 @@ class Term:
         self.timetable = Timetable()
         self.shared_classrooms = 0
         self.shared_labs = 0
-        self.takers = bytearray()
+        self.takers: dict[bytes, None] = {}
+        self.index = AllocationIndex()
         self.long_ids: dict[bytes, str] = {}
         self.alerts: set[str] = set()
         self.split: dict[TransactionKey, SplitAllocation] = {}
@@ -169,18 +175,41 @@ class Term:
 
     def set_calendar(self, calendar: TermCalendar, allocations: Iterable[RoomSet]) -> None:
         """Rebuild the timetable for new dates. `allocations` has all holds and allocations, without `split` rooms."""
-        self.timetable = Timetable(calendar)
+        hourly_rooms = [(rooms.mask, rooms.hours) for rooms in allocations if rooms.hours]
+        self.timetable, conflicts = self.timetable.with_calendar(calendar, hourly_rooms, self.dated_occupancy(calendar))
+        assert not conflicts, "a room is granted twice at the same hour"
         self.reinstatable.clear()
-        for rooms in allocations:
-            if rooms.hours:
-                self.timetable.take(rooms.mask, rooms.hours)
-        for split in (*self.split.values(), *self.past.values()):
-            for mask, times in self.occupied_by(split):
-                self.timetable.take_during(mask, times)
-        for room, times in self.closures.items():
-            self.timetable.take_during(1 << room, times_within_term(calendar, times))
         self.alerts.clear()
         self._assert_rooms_conserved()
+
+    def dated_occupancy(self, calendar: TermCalendar) -> Iterator[tuple[int, Times]]:
+        """Yield the rooms and times that `split`, `past` and `closures` would occupy, merging equal times."""
+        masks_by_times = defaultdict[tuple[tuple[Span, ...], bool], list[int]](list)
+        for placements, is_weekly in chain(self.split.values(), self.past.values()):
+            for room, times, _ in placements:
+                masks_by_times[times.spans, is_weekly].append(self.catalog.bits[room])
+        for room, times in self.closures.items():
+            masks_by_times[times.spans, False].append(1 << room)
+        for (spans, is_weekly), masks in masks_by_times.items():
+            for mask in merge_room_masks(masks):
+                yield mask, times_within_term(calendar, Times(spans), is_weekly)
+
+    def splits_in_rooms(self, splits: Mapping[TransactionKey, SplitAllocation], rooms: int) -> list[TransactionKey]:
+        """Return the transactions of `split` or `past` that have a placement in any of these single rooms."""
+        transactions, bits = [], self.catalog.bits
+        for transaction, split in splits.items():
+            for placement in split.placements:
+                if bits[placement.room] & rooms:
+                    transactions.append(transaction)
+                    break
+        return transactions
+
+    def rooms_changed_by(self, catalog: Catalog) -> int:
+        """Return the single rooms that make up the rooms which a new catalog removes or changes."""
+        if self.is_unused:  # the new catalog may have other positions, but nothing refers to the old ones
+            return 0
+        positions = set(range(len(self.catalog.rooms))) - self.catalog.missing
+        return self.catalog.mask(room for room in positions if not catalog.has_unchanged_room(room, self.catalog))
 
     def occupied_by(self, split: SplitAllocation) -> Iterator[tuple[int, Times]]:
         """Yield the bitmask of each room of a split allocation, and the times at which it is in use."""
@@ -218,8 +247,9 @@ class Term:
         self.correct([(RoomSet(0, 0, 0, 0), rooms, transaction)], 0, 0, splits)
 
     def _forget_past_of_removed_rooms(self, catalog: Catalog) -> None:
-        for transaction, past_placements in list(self.past.items()):
-            for mask, times in self.occupied_by(self.past.pop(transaction)):
+        for transaction in self.splits_in_rooms(self.past, self.rooms_changed_by(catalog)):
+            past_placements = self.past.pop(transaction)
+            for mask, times in self.occupied_by(past_placements):
                 self.timetable.vacate_during(mask, times)
             remaining_placements = tuple(
                 placement
@@ -281,11 +311,18 @@ class Term:
         """
         taken_rooms = 0
         for neighbor in self.neighbors:
-            assert self.calendar is not None and neighbor.calendar is not None
-            if shared_times := self.calendar.convert_to_calendar(times, neighbor.calendar):
-                free_mask = neighbor.free | neighbor.timetable.free_during(shared_times)
-                taken_rooms |= translate_room_mask(neighbor.catalog.every & ~free_mask, neighbor.catalog, self.catalog)
+            assert self.calendar is not None
+            taken_rooms |= neighbor.rooms_taken_during(times, self.calendar, self.catalog)
         return taken_rooms
+
+    def rooms_taken_during(self, times: Times, calendar: TermCalendar, catalog: Catalog) -> int:
+        """Return the single rooms that this term uses at some of `times`, in another term's calendar and catalog."""
+        assert self.calendar is not None
+        shared_times = _convert_to_calendar(calendar, times, self.calendar)
+        if not shared_times:
+            return 0
+        free_mask = self.free | self.timetable.free_during(shared_times)
+        return translate_room_mask(self.catalog.every & ~free_mask, self.catalog, catalog)
 
     def hold(self, rooms: RoomSet) -> None:
         """Mark free rooms as held for a proposal."""
@@ -346,25 +383,19 @@ class Term:
             self.add_split_allocation(transaction, split_allocation)
         for room, times in (closures or {}).items():
             self.add_closure(room, times)
-        has_rooms_by_key = {
-            self._key_of(transaction): rooms.mask or transaction in self.split for _, rooms, transaction in changes
-        }
-        self._remove_allocation_keys(has_rooms_by_key)
-        for key, has_rooms in has_rooms_by_key.items():
-            if has_rooms:
-                self._add_allocation_key(key)
+        for _, rooms, transaction in changes:
+            key = self._key_of(transaction)
+            self.takers.pop(key, None)
+            if rooms.mask or transaction in self.split:
+                self.takers[key] = None
         self.closed = (self.closed | closed) & ~reopened
         self.free = self._unused_rooms()
         self.alerts.clear()
         self._assert_rooms_conserved()
 
     def allocation_keys(self) -> Iterator[bytes]:
-        """Yield the lookup key of each transaction that got rooms in this term, even if it later released them."""
-        end = 0
-        while end < len(self.takers):
-            begin = end + 1
-            end = begin + self.takers[end]
-            yield bytes(self.takers[begin:end])
+        """Yield the lookup key of each transaction that has rooms in this term."""
+        return iter(self.takers)
 
     def _key_of(self, transaction: TransactionKey) -> bytes:
         """Return a transaction's lookup key, and remember its id if the key holds only a digest."""
@@ -372,27 +403,6 @@ class Term:
         if isinstance(transaction[1], str) and has_digest(key):
             self.long_ids[key] = transaction[1]
         return key
-
-    def _add_allocation_key(self, key: bytes) -> None:
-        self.takers.append(len(key))
-        self.takers += key
-
-    def _remove_allocation_keys(self, keys: Collection[bytes]) -> None:
-        size = self.takers[0] + 1 if self.takers else 1
-        if self.takers[::size].strip(self.takers[:1]):  # the keys differ in length
-            other_keys = [key for key in self.allocation_keys() if key not in keys]
-            self.takers = bytearray()
-            for key in other_keys:
-                self._add_allocation_key(key)
-            return
-        # Searching in place spares every correction a walk through all the term's allocations.
-        for key in keys:
-            entry, offset = bytes((len(key),)) + key, 0
-            while (offset := self.takers.find(entry, offset)) >= 0:
-                if offset % size:
-                    offset += 1
-                else:
-                    del self.takers[offset : offset + size]
 
     def _unused_rooms(self) -> int:
         return self.catalog.every & ~(self.held | self.confirmed | self.closed | self.timetable.rooms)
@@ -406,10 +416,11 @@ class Term:
             self.confirmed_labs += sign * rooms.labs
             self.mobile += sign * rooms.mobile
 
-    def confirm(self, rooms: RoomSet, taker: TransactionKey = (0, "")) -> None:
-        """Turn held rooms into a confirmed allocation of the transaction `taker`."""
+    def confirm(self, rooms: RoomSet, taker: TransactionKey = (0, "")) -> bytes:
+        """Turn held rooms into a confirmed allocation of the transaction `taker`, and return its lookup key."""
         self._subtract_hold(rooms)
-        self._add_allocation_key(self._key_of(taker))
+        key = self._key_of(taker)
+        self.takers[key] = None
         if rooms.hours:
             self._adjust_counters(rooms, 1)
         else:
@@ -417,8 +428,9 @@ class Term:
             self.confirmed_classrooms += rooms.classrooms
             self.confirmed_labs += rooms.labs
             self._assert_rooms_conserved()
+        return key
 
-    def allocate(self, rooms: RoomSet, transaction: TransactionKey) -> None:
+    def allocate(self, rooms: RoomSet, transaction: TransactionKey) -> bytes:
         """Confirm free rooms at once, with the same result as `hold` followed by `confirm`."""
         if rooms.hours:
             self.timetable.take(rooms.mask, rooms.hours)
@@ -427,8 +439,10 @@ class Term:
             self.free ^= rooms.mask
             self.confirmed |= rooms.mask
         self._adjust_counters(rooms, 1)
-        self._add_allocation_key(self._key_of(transaction))
+        key = self._key_of(transaction)
+        self.takers[key] = None
         self._assert_rooms_conserved()
+        return key
 
     def drop_hold(self, rooms: RoomSet) -> None:
         """Free the rooms that were held for a proposal."""

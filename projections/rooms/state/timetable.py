@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache, reduce
 from itertools import pairwise
 from operator import or_
@@ -22,6 +22,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALL_WEEKS, Span, Times
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from projections.rooms.state.allocation_index import merge_room_masks
 
 
 @lru_cache(maxsize=4_096)
@@ -140,10 +141,13 @@ class Timetable:
     def take_during(self, rooms: int, times: Times) -> None:
         """Add a placement or a closure, asserting that none of its rooms is occupied at these times."""
         assert not rooms & self.rooms & ~self.free_during(times), "a room is granted twice at the same hour"
+        self._occupy_spans(rooms, times)
+        self._increment_allocations(rooms)
+
+    def _occupy_spans(self, rooms: int, times: Times) -> None:
         for span in times.spans if rooms else ():
             by_span = self._rooms_by_span.setdefault(span[0] // SLOTS_A_DAY, {})
             by_span[span] = by_span.get(span, 0) | rooms
-        self._increment_allocations(rooms)
 
     def vacate_during(self, rooms: int, times: Times) -> int:
         """Remove what `take_during` added, and return those of its rooms that have no other allocation."""
@@ -169,6 +173,10 @@ class Timetable:
             self.take_during(rooms, requested_times(self.calendar, hours))
             return
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
+        self._occupy_intervals(rooms, hours)
+        self._increment_allocations(rooms)
+
+    def _occupy_intervals(self, rooms: int, hours: Hours) -> None:
         if new_boundaries := _boundaries_of(hours) & ~self._boundaries:
             self._split_intervals(new_boundaries)
         week_entries = (
@@ -179,7 +187,32 @@ class Timetable:
         for by_interval in week_entries:
             for interval in _intervals_during(hours, self._boundaries):
                 by_interval[interval] = by_interval.get(interval, 0) | rooms
-        self._increment_allocations(rooms)
+
+    def with_calendar(
+        self, calendar: TermCalendar, allocations: Iterable[tuple[int, Hours]], placements: Iterable[tuple[int, Times]]
+    ) -> tuple[Timetable, int]:
+        """Return the timetable for another calendar, and the rooms that it would occupy twice at the same time.
+
+        `allocations` and `placements` list all entries, as for `take` and `take_during`. They may be merged.
+        """
+        timetable, conflicts = Timetable(calendar), 0
+        timetable.rooms, timetable._allocation_counts = self.rooms, self._allocation_counts.copy()
+        unindexed = list(placements)
+        for rooms, hours in allocations:
+            if timetable._is_indexed(hours):
+                conflicts |= rooms & ~timetable.free_at(hours)
+                timetable._occupy_intervals(rooms, hours)
+            else:
+                unindexed.append((rooms, requested_times(calendar, hours)))
+        masks_by_span = defaultdict[Span, list[int]](list)
+        for rooms, times in unindexed:
+            for span in times.spans:
+                masks_by_span[span].append(rooms)
+        for span, masks in masks_by_span.items():
+            for rooms in merge_room_masks(masks):
+                conflicts |= rooms & ~timetable.free_during(Times((span,)))
+                timetable._occupy_spans(rooms, Times((span,)))
+        return timetable, conflicts
 
     def _split_intervals(self, new_boundaries: int) -> None:
         """Begin an interval at each of these slots, with the rooms that are occupied in that slot."""
@@ -213,8 +246,11 @@ class Timetable:
         self.rooms |= room_mask
 
     def _decrement_allocations(self, room_mask: int) -> int:
-        self._allocation_counts.subtract(positions_in(room_mask))
-        unused_rooms = sum(1 << room for room in positions_in(room_mask) if not self._allocation_counts[room])
+        unused_rooms = 0
+        for room in positions_in(room_mask):
+            self._allocation_counts[room] -= 1
+            if not self._allocation_counts[room]:
+                unused_rooms |= 1 << room
         self.rooms ^= unused_rooms
         return unused_rooms
 

@@ -8,7 +8,7 @@ stops the process.
 from __future__ import annotations
 
 from bisect import bisect_left, insort
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from operator import attrgetter
 from typing import Any, NamedTuple
@@ -22,12 +22,12 @@ from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closures_after
 from projections.rooms.directory.events import DIRECTORY_TYPES
 from projections.rooms.directory.state import Directory
-from projections.rooms.domain.catalog import Catalog, CatalogRows
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, CatalogRows
+from projections.rooms.domain.meeting_times import Hours, weeks_in
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import (
@@ -41,6 +41,7 @@ from projections.rooms.event_encoding import STORED_FORMS, Stamp, attribution_of
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.base import apply_room_moves as apply_room_moves
 from projections.rooms.state import outcomes
+from projections.rooms.state.allocation_index import merge_room_masks, schedule_of, weekly_schedule
 from projections.rooms.state.holds import Hold, Holds
 from projections.rooms.state.outcomes import TermCommandOutcome, TransactionOutcome
 from projections.rooms.state.owned_requests import OwnedRequest
@@ -176,13 +177,22 @@ class WriteModel:
         terms = (term for _, term in sorted(self.terms_with_rules.items()))
         return tuple((term.number, tuple(term.rules or ()), term.requests.to_plain()) for term in terms)
 
-    def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
-        """Yield the confirmed allocations of a term, followed by its pending proposals."""
-        for (faculty_id, request_id), outcome in self.confirmed_outcomes(term):
-            yield CurrentAllocation(
-                faculty_id, request_id, outcome.program_id, outcome.positions, is_held=False, hours=outcome.hours
-            )
+    def allocations(self, term: Term, rooms: int = ALL_ROOMS) -> Iterator[CurrentAllocation]:
+        """Yield a term's confirmed allocations, followed by its pending proposals, that use any of these rooms."""
+        keys = term.allocation_keys()
+        if rooms != ALL_ROOMS:
+            candidates = term.index.candidates_in_rooms(rooms)
+            candidates.update(transaction_lookup_key(*split) for split in term.splits_in_rooms(term.split, rooms))
+            keys = filter(candidates.__contains__, keys)
+        for (faculty_id, request_id), outcome in self._outcomes_of(term, keys):
+            positions = outcome.positions
+            if term.catalog.mask(positions) & rooms:
+                yield CurrentAllocation(
+                    faculty_id, request_id, outcome.program_id, positions, is_held=False, hours=outcome.hours
+                )
         for hold in self.holds.holds_in_term(term):
+            if not hold.rooms.mask & rooms:
+                continue
             reserved_event = hold.reserved
             positions = reserved_event.classrooms + reserved_event.labs + reserved_event.mobile
             yield CurrentAllocation(
@@ -201,23 +211,42 @@ class WriteModel:
 
         `faculty_id` restricts the result to one faculty.
         """
-        for key in term.allocation_keys():
-            transaction = decode_lookup_key(key, term.long_ids)
+        for transaction, outcome in self._outcomes_of(term, term.allocation_keys()):
             if faculty_id in (None, transaction[0]):
-                outcome = self.find_outcome(*transaction)
-                assert outcome is not None, "an allocation in an open term has no stored outcome"
-                if not outcome.released_seq:
-                    yield transaction, outcome
+                yield transaction, outcome
+
+    def latest_allocation(
+        self, term: Term, program: tuple[int, int]
+    ) -> tuple[TransactionKey, TransactionOutcome] | None:
+        """Return the most recently confirmed of a program's transactions that still have rooms, or None."""
+        keys = term.index.candidates_of_program(program)
+        keys.sort(key=lambda key: outcomes.completion_order(self._packed_outcome(key)), reverse=True)
+        for transaction, outcome in self._outcomes_of(term, keys):
+            if (transaction[0], outcome.program_id) == program:
+                return transaction, outcome
+        return None
+
+    def _outcomes_of(self, term: Term, keys: Iterable[bytes]) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
+        for key in keys:
+            yield decode_lookup_key(key, term.long_ids), outcomes.unpack(self._packed_outcome(key))
+
+    def _packed_outcome(self, key: bytes) -> bytes:
+        packed_bytes = self.sessions.get(key)
+        assert packed_bytes is not None, "an allocation in an open term has no stored outcome"
+        return packed_bytes
+
+    def hourly_rooms(self, term: Term) -> Iterator[tuple[int, Hours]]:
+        """Yield the rooms and hours of a term's holds and unsplit allocations by the hour, merging equal schedules."""
+        for schedule, rooms_by_key in term.index.by_schedule.items():
+            for rooms in merge_room_masks(rooms_by_key.values()):
+                yield rooms, schedule.hours
+        for hold in self.holds.holds_in_term(term):
+            if hold.rooms.hours:
+                yield hold.rooms.mask, hold.rooms.hours
 
     def confirmed_keys(self, term: Term) -> tuple[TransactionKey, ...]:
         """Return the transactions that `confirmed_outcomes` yields, without the cost of rebuilding their outcomes."""
-        transactions = []
-        for key in term.allocation_keys():
-            packed_bytes = self.sessions.get(key)
-            assert packed_bytes is not None, "an allocation in an open term has no stored outcome"
-            if not outcomes.is_released(packed_bytes):
-                transactions.append(decode_lookup_key(key, term.long_ids))
-        return tuple(transactions)
+        return tuple(decode_lookup_key(key, term.long_ids) for key in term.allocation_keys())
 
     def outcomes_in(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
         """Yield a term's finished transactions, in no defined order. Those with long ids count only if confirmed."""
@@ -243,18 +272,20 @@ class WriteModel:
         assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
         return outcome.fit, placements_of(outcome, self._terms_by_number[outcome.term].split.get(taker))
 
-    def occupants(self, term: Term) -> Iterator[tuple[CurrentAllocation, int, Times]]:
-        """Yield each room of each allocation, proposal and past meeting, with the times of its placement."""
-        for allocation in self.allocations(term):
+    def occupants(self, term: Term, rooms: int = ALL_ROOMS) -> Iterator[tuple[CurrentAllocation, int, Times]]:
+        """Yield each room of each allocation, proposal and past meeting, with the times of its placement.
+
+        Transactions that use none of the single `rooms` are skipped.
+        """
+        for allocation in self.allocations(term, rooms):
             split = term.split.get((allocation.faculty_id, allocation.request_id))
             partial_placements = (
                 {} if split is None else {placement.room: placement.times for placement in split.placements}
             )
             for room in allocation.positions:
                 yield allocation, room, partial_placements.get(room) or Times.of(allocation.hours)
-        for transaction, past_placements in sorted(
-            term.past.items(), key=lambda item: transaction_lookup_key(*item[0])
-        ):
+        for transaction in sorted(term.splits_in_rooms(term.past, rooms), key=lambda key: transaction_lookup_key(*key)):
+            past_placements = term.past[transaction]
             outcome = self.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
             positions = tuple(placement.room for placement in past_placements.placements)
@@ -302,10 +333,11 @@ class WriteModel:
         rooms = build_room_set(
             term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
         )
-        term.allocate(rooms, (faculty_id, request_id))
+        key = term.allocate(rooms, (faculty_id, request_id))
+        _index_reservation(term, key, reserved_event, rooms)
         term.count_transaction(self.shares.count_transaction(term.number, faculty_id, reserved_event.program_id))
         outcome = outcomes.pack_confirmed(seq + 1, reserved_event)
-        self.sessions.add(term.number, transaction_lookup_key(faculty_id, request_id), outcome)
+        self.sessions.add(term.number, key, outcome)
         return True
 
     def _on_catalog_adopted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
@@ -351,10 +383,7 @@ class WriteModel:
 
     def _on_term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         term = self._terms_by_number[body[0]]
-        allocations = [
-            unsplit_rooms(term, transaction, outcome) for transaction, outcome in self.confirmed_outcomes(term)
-        ]
-        allocations += [hold.rooms for hold in self.holds.holds_in_term(term)]
+        allocations = [RoomSet(mask, 0, 0, 0, hours) for mask, hours in self.hourly_rooms(term)]
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
         self.link_overlapping_terms(term)
         if events.is_operator(event.actor):  # dates from the configuration have no command that could be retried
@@ -375,13 +404,14 @@ class WriteModel:
             if partial_rooms.placements:
                 split[transaction] = partial_rooms
             room_changes.append((unsplit_rooms(term, transaction, outcome), new_rooms, transaction))
+            key = transaction_lookup_key(*transaction)
+            _remove_from_indexes(term, key, transaction[0], outcome)
+            if placements:
+                term.index.add(key, (transaction[0], outcome.program_id), schedule_of(requirements), new_rooms.mask)
             if requirements != outcome.fit:
                 term.requested.setdefault(transaction, outcome.fit)  # a retry may still send the original values
             selection = RoomSelection(*selection_of(term.catalog, placements))
-            self.sessions.replace(
-                transaction_lookup_key(*transaction),
-                outcomes.pack_corrected(outcome._replace(fit=requirements), selection),
-            )
+            self.sessions.replace(key, outcomes.pack_corrected(outcome._replace(fit=requirements), selection))
         closures = closures_after(record, term.catalog, term.closed_times)
         closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
         reopened_mask = sum(1 << room for room in closures) ^ closed_mask
@@ -453,8 +483,8 @@ class WriteModel:
     def _on_confirmed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         hold = self.holds.remove_hold(body[0], event.request_id)
         self.shares.end_hold(body[0])
-        key = transaction_lookup_key(body[0], event.request_id)
-        hold.term.confirm(hold.rooms, (body[0], event.request_id))
+        key = hold.term.confirm(hold.rooms, (body[0], event.request_id))
+        _index_reservation(hold.term, key, hold.reserved, hold.rooms)
         self.sessions.add(hold.term.number, key, outcomes.pack_confirmed(seq, hold.reserved))
         if hold.is_request and (stamp := stamp_of(event)) is not None and stamp.owner:
             hold.term.requests.mark_granted_at_once((body[0], event.request_id))
@@ -488,7 +518,9 @@ class WriteModel:
         term.release(rooms)
         if past:
             term.add_past_meetings(transaction, SplitAllocation(past, is_weekly(outcome.hours)))
-        self.sessions.replace(transaction_lookup_key(body[0], event.request_id), outcomes.pack_released(seq, outcome))
+        key = transaction_lookup_key(*transaction)
+        _remove_from_indexes(term, key, body[0], outcome)
+        self.sessions.replace(key, outcomes.pack_released(seq, outcome))
 
     def _on_reinstated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         transaction = body[0], event.request_id
@@ -503,7 +535,10 @@ class WriteModel:
         rooms, term.reinstatable[transaction] = _divide_placements(term, placements, outcome.hours)
         term.reinstate(transaction, rooms)
         term.count_transaction(self.shares.count_transaction(term.number, body[0], outcome.program_id))
-        self.sessions.replace(transaction_lookup_key(*transaction), outcomes.pack_released(0, outcome))
+        key = transaction_lookup_key(*transaction)
+        if placements:
+            term.index.add(key, (body[0], outcome.program_id), schedule_of(outcome.fit), rooms.mask)
+        self.sessions.replace(key, outcomes.pack_released(0, outcome))
 
     def _on_alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         code, name = body
@@ -531,6 +566,20 @@ class WriteModel:
             *([self.directory.to_plain()] if self.directory.is_active else ()),
             *self.rules_to_plain(),
         )
+
+
+def _index_reservation(term: Term, key: bytes, reserved: events.Reserved, rooms: RoomSet) -> None:
+    if weeks_in(rooms.hours):
+        schedule = schedule_of(events.recorded_requirements_of(reserved) or ANY)
+    else:  # most requests, for which decoding the requirements would cost throughput
+        schedule = weekly_schedule(rooms.hours)
+    term.index.add(key, (reserved.faculty_id, reserved.program_id), schedule, rooms.mask)
+
+
+def _remove_from_indexes(term: Term, key: bytes, faculty_id: int, outcome: TransactionOutcome) -> None:
+    if key in term.takers:  # corrections may have left the transaction without rooms
+        del term.takers[key]
+        term.index.remove(key, (faculty_id, outcome.program_id), schedule_of(outcome.fit))
 
 
 def _latest_body(event: Event) -> Body | None:
