@@ -48,6 +48,7 @@ class LogWriter:
         self._queue: SimpleQueue[PersistWrite | None] = SimpleQueue()
         """The writes to perform. None stops the thread."""
         self._finished_serial = 0
+        self._write_started_s: float | None = None
         self._failure: LogWriteFailed | None = None
         self.ready_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._thread = Thread(target=self._run, name="log-writer", daemon=True)
@@ -66,6 +67,11 @@ class LogWriter:
             raise self._failure
         return self._finished_serial
 
+    def current_write_us(self) -> int:
+        """Return how long the write in progress has taken, or 0 if there is none. A failed write never ends."""
+        started_s = self._write_started_s
+        return 0 if started_s is None else int((time.monotonic() - started_s) * 1_000_000)
+
     def close(self, time_limit_s: float = 5.0) -> None:
         """Finish the queued writes and stop the thread, waiting at most `time_limit_s`."""
         self._queue.put(None)
@@ -76,7 +82,9 @@ class LogWriter:
     def _run(self) -> None:
         for group in self._next_write_groups():
             try:
+                self._write_started_s = time.monotonic()
                 self._write(group)
+                self._write_started_s = None
                 self._finished_serial = group[-1].serial
             except LogWriteFailed as error:
                 self._failure = error

@@ -19,6 +19,7 @@ from es.errors import Halted
 from es.log.base import EventLog
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import (
+    WITNESS,
     ApplicationFailed,
     Committed,
     Effect,
@@ -30,7 +31,7 @@ from es.replication.effects import (
     SendAnswers,
     SendMessage,
 )
-from es.replication.messages import Batches, Checkpointed, Message, StateDigest
+from es.replication.messages import Batches, Checkpointed, Heartbeat, Message, StateDigest
 from es.replication.replica import Replica
 from es.replication.role_transitions import Role
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
@@ -54,6 +55,7 @@ from nodes.replication.replaced_states import ReplacedStateCollector
 from nodes.replication.replication_logger import ReplicationLogger
 from nodes.replication.server_status import ServerStatus
 from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer, rollback_recovery_advice
+from nodes.replication.slow_commands import SlowCommandMonitor
 from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.startup_progress import ProgressLogger
 from nodes.transport import authorization, sockets
@@ -122,6 +124,7 @@ class Server:
         self.failures = FailureReporter()
         self._replaced_state_collector = ReplacedStateCollector(self.replica.node)
         self._log_writer = LogWriter(log, server_config.data / "quarantine", self.metrics.observe_fsync)
+        self.slow_commands = SlowCommandMonitor(self.replica.node.timing, self._send_heartbeat_while_computing)
         self.front = application.front(FrontendContext(self.replica, loop, context))
         self._frontend_guard = FrontendGuard(self.front, self.replica, self.failures)
         self.front.contain_failure = self._frontend_guard.report_or_raise
@@ -178,6 +181,7 @@ class Server:
     def on_turn(self, now: ClockReading) -> None:
         """Submit queued requests, write their events as one batch, run timers and send replies."""
         self._frontend_guard.admit(now)
+        now = self.slow_commands.finish_commands(now)
         if effects := self.replica.flush(now):
             self._execute_effects(effects, now)
         self._replica_due_us = self.replica.deadline(now)
@@ -203,6 +207,12 @@ class Server:
         self._snapshot_manager.on_turn(self.replica.node.commit_seq)
         if self._authenticator.tick(now):  # keys changed; messages lost by reopening are recovered or retried
             reopen(self._loop, self._close_sockets, self._open_sockets)
+
+    def _send_heartbeat_while_computing(self) -> None:
+        node = self.replica.node
+        # The replica learns of finished writes only between commands, so the writer is asked instead (R9).
+        if isinstance(self._peer_links, PeerLinks) and self._log_writer.current_write_us() <= node.timing.stall_us:
+            self._peer_links.send_to_peer(SendMessage(WITNESS, Heartbeat(node.cluster_id, node.epoch, node.me)))
 
     def hand_over_primary(self, now: ClockReading) -> None:
         """Handle SIGUSR1: hand over the primary role, if this server has it, and keep running."""
@@ -351,5 +361,6 @@ def run(config: ClusterConfig, name: str, application: Application, *, advice: s
     if advice:
         logger().info(advice)
     closers = exporter.close, server.close, authenticator.close, loop.close, context.term, log.close
-    run_process(loop, server, *closers, is_ready=False)
+    server.slow_commands.start()
+    run_process(loop, server, server.slow_commands.stop, *closers, is_ready=False)
     logger().info("server stopped")
