@@ -52,7 +52,7 @@ ReasonValues: TypeAlias = Mapping[str, str | int | Sequence[str]]
 
 
 class ReasonCode(StrEnum):
-    """The codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM (docs/reference/zeromq.md)."""
+    """The codes of a `DetailedReason`. They refine the code of a refusal (docs/reference/zeromq.md)."""
 
     NO_OTHER_ROOM = "NO_OTHER_ROOM"
     ROOM_TAKEN = "ROOM_TAKEN"
@@ -63,6 +63,8 @@ class ReasonCode(StrEnum):
     WEEK_ONE_FIXED = "WEEK_ONE_FIXED"
     DATES_CONFLICT = "DATES_CONFLICT"
     DATES_DROPPED = "DATES_DROPPED"
+    BOOKING_CHANGED = "BOOKING_CHANGED"
+    DATES_CHANGED = "DATES_CHANGED"
 
 
 class DetailedReason(str):
@@ -156,7 +158,7 @@ class Answer(NamedTuple):
     reason: str = ""
 
 
-@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo")])
+@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo"), ("read_seq",)])
 class Release(NamedTuple):
     """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself.
 
@@ -166,6 +168,7 @@ class Release(NamedTuple):
 
     `at` replaces the days: only the meetings that overlap these periods lose their rooms. `is_undo` records that the
     release takes back the request itself, so that a denial which the request replaced needs a decision again.
+    `read_seq` is as in `CorrectPlacements`.
     """
 
     transaction_id: str
@@ -179,6 +182,7 @@ class Release(NamedTuple):
     since_minute: int = 0
     at: tuple[Period, ...] | None = None
     is_undo: bool = False
+    read_seq: int = 0
 
 
 @added_fields("at")
@@ -238,7 +242,7 @@ class Change(NamedTuple):
     to: str | None
 
 
-@added_fields("attribution")
+@added_fields("attribution", later=[("read_seq",)])
 class Correct(NamedTuple):
     """Move, close and reopen rooms of an open term in one atomic step."""
 
@@ -250,6 +254,7 @@ class Correct(NamedTuple):
     reopens: tuple[str, ...] = ()
     changes: tuple[Change, ...] = ()
     attribution: Attribution | None = None
+    read_seq: int = 0
 
 
 class PlacementChange(NamedTuple):
@@ -339,7 +344,7 @@ class RoomPeriod(NamedTuple):
     weeks: Weeks = 0
 
 
-@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute")])
+@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute"), ("read_seq",)])
 class CorrectPlacements(NamedTuple):
     """A `Correct` that can be limited to dates and hours, and can amend requests.
 
@@ -352,6 +357,8 @@ class CorrectPlacements(NamedTuple):
       apply if `at` names weeks, or to allocations without meeting times
     - `since_minute`: the sender's time of day, in minutes since midnight. Meetings that have ended by then stay too
     - `dismisses`: the faculty id and transaction id of denied requests that no longer need a decision
+    - `read_seq`: the position at which the sender read the bookings, or 0. If one has changed since, the command is
+      refused as OVERTAKEN
     """
 
     transaction_id: str
@@ -372,6 +379,7 @@ class CorrectPlacements(NamedTuple):
     dismisses: tuple[tuple[int, str], ...] = ()
     attribution: Attribution | None = None
     since_minute: int = 0
+    read_seq: int = 0
 
     @property
     def is_simple_correction(self) -> bool:

@@ -113,7 +113,7 @@ def correction_request(command: CorrectPlacements) -> CorrectRequest | Placement
     changes = tuple(Change(*change[:4]) for change in command.changes)
     is_allowed = is_operator(command.actor) or all(change.to == "" for change in changes)
     if command.is_simple_correction and is_allowed and len(changes) <= CHANGES_MAX:
-        return CorrectRequest(*request[:5], changes, command.attribution)
+        return CorrectRequest(*request[:5], changes, command.attribution, command.read_seq)
     return request
 
 

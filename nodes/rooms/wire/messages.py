@@ -114,7 +114,7 @@ class Res(NamedTuple):
     days: Days | None = None
 
 
-@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo")])
+@added_fields("since", "first", "by_import", later=[("attribution", "since_minute"), ("at", "is_undo"), ("read_seq",)])
 class ReleaseRequest(NamedTuple):
     """A request to release a transaction's confirmed rooms (wire type LIB).
 
@@ -131,6 +131,7 @@ class ReleaseRequest(NamedTuple):
     since_minute: int = 0
     at: tuple[Period, ...] | None = None
     is_undo: bool = False
+    read_seq: int = 0
 
 
 @added_fields("at")
@@ -180,7 +181,7 @@ class OpenRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("attribution")
+@added_fields("attribution", later=[("read_seq",)])
 class CorrectRequest(NamedTuple):
     """A request to move, release, close or reopen rooms of a term (wire type CAM).
 
@@ -194,9 +195,10 @@ class CorrectRequest(NamedTuple):
     reopens: tuple[str, ...] = ()
     changes: tuple[Change, ...] = ()
     attribution: Attribution | None = None
+    read_seq: int = 0
 
 
-@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute")])
+@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute"), ("read_seq",)])
 class PlacementsRequest(NamedTuple):
     """A correction that can be limited to dates and hours, and can amend requests (wire type COR).
 
@@ -221,6 +223,7 @@ class PlacementsRequest(NamedTuple):
     dismisses: tuple[tuple[int, str], ...] = ()
     attribution: Attribution | None = None
     since_minute: int = 0
+    read_seq: int = 0
 
 
 @added_fields("attribution")

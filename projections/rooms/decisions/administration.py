@@ -9,6 +9,7 @@ from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import CloseTerm, RaiseAlert, Release, Result, TermResult
 from projections.rooms.decisions.field_validation import bad_periods_reason, is_text, term_reason, truncate_reason
+from projections.rooms.decisions.read_position import refusal_if_overtaken
 from projections.rooms.decisions.reserve import bad_field_result, bad_name_result, invalid_result
 from projections.rooms.decisions.results import not_activated_result
 from projections.rooms.domain.date_scope import date_scope
@@ -56,6 +57,8 @@ def decide_release(state: WriteModel, command: Release, today: date | None = Non
         events.Released, version=3
     ):
         return ReadResult(not_activated_result(command.transaction_id))
+    if (overtaken := refusal_if_overtaken(state, command)) is not None:
+        return ReadResult(overtaken)
     released_event = events.Released(command.faculty_id, command.reason)
     term = state.term_by_number(outcome.term)
     try:

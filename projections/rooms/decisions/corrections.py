@@ -29,6 +29,7 @@ from projections.rooms.decisions.field_validation import term_reason, truncate_r
 from projections.rooms.decisions.missing_rooms import missing_rooms
 from projections.rooms.decisions.past_meetings import changed_past_day
 from projections.rooms.decisions.quotas import find_exceeded_correction_quota
+from projections.rooms.decisions.read_position import refusal_if_overtaken
 from projections.rooms.decisions.replacement_rooms import ReplacementSearch, replacement_requirements
 from projections.rooms.decisions.requested_changes import (
     PLACEMENT_CHANGES_MAX,
@@ -88,6 +89,8 @@ def decide_correction(
             else (commands.UNKNOWN_TERM, "is not open")
         )
         return ReadResult(invalid_result(transaction_id, code, term_reason("the term (semester)", name, problem)))
+    if (overtaken := refusal_if_overtaken(state, command)) is not None:
+        return ReadResult(overtaken)
     try:
         correction = _CorrectionAttempt(state, open_term, command)
         event = correction.build_event()

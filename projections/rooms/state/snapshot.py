@@ -15,6 +15,7 @@ from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import transaction_lookup_key
 from projections.rooms.events import Reserved
 from projections.rooms.state.allocation_index import schedule_of
+from projections.rooms.state.last_changes import LastChanges
 from projections.rooms.state.term import ClosedTermTotals, Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel, build_room_set, unsplit_rooms
 
@@ -23,6 +24,7 @@ LAYOUT: Final = 4
 
 _DIRECTORY: Final = "directory"
 _RULES: Final = "rules"
+_LAST_CHANGES: Final = "last changes"
 
 
 def save(state: WriteModel) -> Plain:
@@ -30,10 +32,11 @@ def save(state: WriteModel) -> Plain:
 
     The same events always produce the same data, so servers can compare their states by hashing it. The fields at
     the end are the dates, placements and amendments of those terms that have any, the directory if it is active,
-    and the rules and requests of the terms that have rules.
+    the rules and requests of the terms that have rules, and the bookings' last changes.
     """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     dates = tuple((term.number, plain_dates) for term in state.terms.values() if (plain_dates := term.dates_to_plain()))
+    last_changes = state.last_changes_to_plain()
     return (
         tuple(sorted(state.catalogs.items())),
         tuple(sorted(state.faculties.items())),
@@ -63,6 +66,7 @@ def save(state: WriteModel) -> Plain:
         *dates,
         *([(_DIRECTORY, state.directory.to_plain())] if state.directory.is_active else ()),
         *([(_RULES, state.rules_to_plain())] if state.terms_with_rules else ()),
+        *([(_LAST_CHANGES, last_changes)] if last_changes else ()),
     )
 
 
@@ -108,6 +112,8 @@ def load(saved: Any) -> WriteModel:
     for number, rules, requests in dates.get(_RULES, ()):
         state.set_rules(state.term_by_number(number), TermRules(*rules))
         state.term_by_number(number).requests.restore(requests)
+    for number, last_changes in dates.get(_LAST_CHANGES, ()):
+        state.term_by_number(number).last_changes = LastChanges.from_plain(last_changes)
     for seq, request_id, fields, deadline_us in holds:
         reserved_event = Reserved(*fields)
         term = state.term_by_number(reserved_event.term)

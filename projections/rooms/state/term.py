@@ -24,6 +24,7 @@ from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import has_digest, transaction_lookup_key
 from projections.rooms.state.allocation_index import AllocationIndex, merge_room_masks
+from projections.rooms.state.last_changes import LastChanges
 from projections.rooms.state.owned_requests import OwnedRequests
 from projections.rooms.state.quota_usage import Pair
 from projections.rooms.state.timetable import Timetable as Timetable
@@ -127,8 +128,8 @@ class Term:
 
     __slots__ = (
         "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
-        "held", "held_classrooms", "held_labs", "holds", "index", "is_listed", "long_ids", "mobile", "name",
-        "neighbors", "number", "opener", "past", "reinstatable", "requested", "requests", "rules",
+        "held", "held_classrooms", "held_labs", "holds", "index", "is_listed", "last_changes", "long_ids", "mobile",
+        "name", "neighbors", "number", "opener", "past", "reinstatable", "requested", "requests", "rules",
         "shared_classrooms", "shared_labs", "split", "takers", "timetable", "transactions",
     )  # fmt: skip
 
@@ -164,6 +165,7 @@ class Term:
         self.neighbors: list[Term] = []
         self.rules: TermRules | None = None
         self.requests = OwnedRequests()
+        self.last_changes = LastChanges()
 
     @property
     def calendar(self) -> TermCalendar | None:

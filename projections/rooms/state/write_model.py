@@ -21,6 +21,7 @@ from es.replication.deduplication import SessionTable
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closures_after
 from projections.rooms.directory.events import DIRECTORY_TYPES
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import ALL_ROOMS, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours, weeks_in
@@ -176,6 +177,9 @@ class WriteModel:
     def rules_to_plain(self) -> tuple[Plain, ...]:
         terms = (term for _, term in sorted(self.terms_with_rules.items()))
         return tuple((term.number, tuple(term.rules or ()), term.requests.to_plain()) for term in terms)
+
+    def last_changes_to_plain(self) -> tuple[Plain, ...]:
+        return tuple((term.number, term.last_changes.to_plain()) for term in self.terms.values() if term.last_changes)
 
     def allocations(self, term: Term, rooms: int = ALL_ROOMS) -> Iterator[CurrentAllocation]:
         """Yield a term's confirmed allocations, followed by its pending proposals, that use any of these rooms."""
@@ -386,6 +390,8 @@ class WriteModel:
         allocations = [RoomSet(mask, 0, 0, 0, hours) for mask, hours in self.hourly_rooms(term)]
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
         self.link_overlapping_terms(term)
+        if self.directory.format_level >= POSITIONS_LEVEL:
+            term.last_changes.dates_seq = seq
         if events.is_operator(event.actor):  # dates from the configuration have no command that could be retried
             self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None))
 
@@ -412,12 +418,18 @@ class WriteModel:
                 term.requested.setdefault(transaction, outcome.fit)  # a retry may still send the original values
             selection = RoomSelection(*selection_of(term.catalog, placements))
             self.sessions.replace(key, outcomes.pack_corrected(outcome._replace(fit=requirements), selection))
+            self._record_change(term, transaction, event, seq)
         closures = closures_after(record, term.catalog, term.closed_times)
         closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
         reopened_mask = sum(1 << room for room in closures) ^ closed_mask
         limited_closures = {room: times for room, times in closures.items() if times and times != ALWAYS}
         term.correct(room_changes, closed_mask, reopened_mask, split, limited_closures)
         self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None, record.changes))
+
+    def _record_change(self, term: Term, transaction: TransactionKey, event: Event, seq: int) -> None:
+        # At lower levels, the state must have the same digest as in older releases.
+        if self.directory.format_level >= POSITIONS_LEVEL:
+            term.last_changes.record(transaction, seq, events.attribution_of(event))
 
     def _store_admin_outcome(self, event: Event, outcome: TermCommandOutcome) -> None:
         """Store the record of an administrative command until its term is closed, so that retries can be answered."""
@@ -534,6 +546,7 @@ class WriteModel:
             outcome = outcome._replace(now=RoomSelection(*selection_of(term.catalog, placements)))
         rooms, term.reinstatable[transaction] = _divide_placements(term, placements, outcome.hours)
         term.reinstate(transaction, rooms)
+        self._record_change(term, transaction, event, seq)
         term.count_transaction(self.shares.count_transaction(term.number, body[0], outcome.program_id))
         key = transaction_lookup_key(*transaction)
         if placements:
@@ -565,6 +578,7 @@ class WriteModel:
             self.sessions.to_plain(),
             *([self.directory.to_plain()] if self.directory.is_active else ()),
             *self.rules_to_plain(),
+            *self.last_changes_to_plain(),
         )
 
 

@@ -1,0 +1,63 @@
+"""Internal: refuse a change that was planned from an outdated booking (optimistic concurrency control)."""
+
+from __future__ import annotations
+
+from projections.rooms.commands import (
+    INVALID,
+    OVERTAKEN,
+    Correct,
+    CorrectPlacements,
+    DetailedReason,
+    ReasonCode,
+    Release,
+    Result,
+)
+from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.state.write_model import WriteModel
+
+
+def refusal_if_overtaken(state: WriteModel, command: Release | Correct | CorrectPlacements) -> Result | None:
+    """Return OVERTAKEN if a booking that the command names has changed after its `read_seq`.
+
+    Recognize retries first: the first attempt of a retry is itself such a change.
+    """
+    if not command.read_seq or state.directory.format_level < POSITIONS_LEVEL:
+        return None
+    for faculty_id, transaction_id in bookings_named_by(command):
+        key = faculty_id, request_id_of(transaction_id)
+        outcome = state.find_outcome(*key)
+        if outcome is None:
+            continue  # the decision refuses it as unknown
+        changes = state.term_by_number(outcome.term).last_changes
+        booking_seq = max(changes.last_seq(key, command.attribution), outcome.released_seq)
+        if booking_seq > command.read_seq:
+            subject = f"transaction {transaction_id} of faculty {faculty_id}"
+            return _refusal(command.transaction_id, ReasonCode.BOOKING_CHANGED, subject, booking_seq)
+        if changes.dates_seq > command.read_seq:
+            return _refusal(command.transaction_id, ReasonCode.DATES_CHANGED, "the term's dates", changes.dates_seq)
+    return None
+
+
+def bookings_named_by(command: Release | Correct | CorrectPlacements) -> list[tuple[int, str]]:
+    """Return the faculty id and transaction id of each booking that a command changes."""
+    if isinstance(command, Release):
+        return [(command.faculty_id, command.transaction_id)]
+    keys = [change[:2] for change in command.changes]
+    if isinstance(command, CorrectPlacements):
+        keys += [amendment[:2] for amendment in command.amendments]
+    return list(dict.fromkeys(keys))
+
+
+def overtaking_seq(reason: str | None) -> int:
+    """Return the event that a refusal of `refusal_if_overtaken` names, or 0 for the reason of any other reply."""
+    if isinstance(reason, DetailedReason) and reason.code in (ReasonCode.BOOKING_CHANGED, ReasonCode.DATES_CHANGED):
+        seq = reason.values.get("seq")
+        return seq if isinstance(seq, int) else 0
+    return 0
+
+
+def _refusal(transaction_id: str, code: ReasonCode, subject: str, seq: int) -> Result:
+    text = truncate_reason(f"event {seq} changed {subject} after this change was planned")
+    return Result(transaction_id, INVALID, OVERTAKEN, DetailedReason.of(text, code, {"seq": seq}))
