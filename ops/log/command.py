@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import closing, contextmanager
 from functools import partial, update_wrapper
 from itertools import chain, islice
 from pathlib import Path
@@ -17,11 +16,9 @@ from es.codec import Batch
 from es.log.base import EMPTY
 from es.log.chain_rules import head_of
 from ops.log import event_summaries
+from ops.log.event_criteria import ALL_EVENTS, EventCriteria, criteria_options
 from ops.log.event_table import print_events, print_events_as_they_arrive
-from ops.log.follow import LogTailer
-from ops.log.log_source import (
-    LogSource,
-)
+from ops.log.log_source import LogSource
 from ops.log.most_recent_log import log_options, log_options_without_argument, select_log_source
 from ops.log.reader import (
     LOG_DIRECTORY,
@@ -31,24 +28,28 @@ from ops.log.reader import (
     open_log_readonly,
     replay_committed_events,
 )
+from ops.log.replica_tailer import ReplicaTailer
 from ops.log.subprocess_reader import iterate_in_child_process
 from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import ClusterOptions, Command
-from ops.terminal.output import CSV, JSON, TABLE, format_csv, get_stdout_json_encoder, output_option, print_rows
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, format_csv, get_stdout_json_encoder, output_option, print_rows
 from ops.terminal.streams import sleep_while_stdout_open
 from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.history.export import EventExporter, Row
 
 COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
 TAIL_EVENTS_MAX = 100_000
-FOLLOW_POLL_S = 0.2
 PORTION_EVENTS = 1_000
 """The number of events that the child process sends per message."""
 
 _Event = TypeVar("_Event")
 _Convert: TypeAlias = Callable[[EventExporter, Batch], Iterator[_Event]]
 _Chunk = TypeVar("_Chunk")
+
+_readable_option = click.option(
+    "--readable", is_flag=True, help="Describe events as the Log page does. Implied by xlsx and by a filtered table."
+)
 
 
 @click.group()
@@ -78,9 +79,13 @@ def log() -> None:
     help="The number of events to print.",
 )
 @click.option("-f", "--follow", is_flag=True, help="Keep printing events as they are committed, until Ctrl-C.")
-@output_option(TABLE, JSON, CSV)
-def tail(cluster: ClusterOptions, lines: int, follow: bool, output: str) -> None:
-    """Print the last committed events.
+@criteria_options
+@_readable_option
+@output_option(TABLE, JSON, CSV, XLSX)
+def tail(
+    cluster: ClusterOptions, lines: int, follow: bool, criteria: EventCriteria, readable: bool, output: str
+) -> None:
+    """Print the last committed events that match all the filters.
 
     Without DATA_DIR, --follow reads all of the cluster's logs on this machine, so it continues after a failover.
 
@@ -94,8 +99,14 @@ def tail(cluster: ClusterOptions, lines: int, follow: bool, output: str) -> None
     Examples:
       aulario log tail -n 20
       aulario log tail cluster/server-a --follow -o json
+      aulario log tail --room A-101 --kind corrected
     """
+    if follow and (output == XLSX or criteria.until is not None):
+        raise click.UsageError("--follow never ends, so it cannot be combined with --until or -o xlsx")
     with _choose_log_and_warn(cluster) as source:
+        if criteria != ALL_EVENTS or readable or output == XLSX:
+            _print_selected_events(source, criteria, output, readable=readable, limit=lines, follow=follow)
+            return
         read = partial(_read_latest_events, source, lines, follow)
         if output != TABLE:
             _print_as_json_or_csv(source.data_dir, partial(read, _export_batch_rows), output)
@@ -154,11 +165,14 @@ def show(cluster: ClusterOptions, seq: int, last_seq: int, output: str) -> None:
 
 @log.command()
 @log_options
-@output_option(JSON, CSV)
-def export(cluster: ClusterOptions, output: str) -> None:
-    """Print every committed event, as one JSON object per line or as CSV.
+@criteria_options
+@_readable_option
+@output_option(JSON, CSV, TABLE, XLSX)
+def export(cluster: ClusterOptions, criteria: EventCriteria, readable: bool, output: str) -> None:
+    """Print every committed event that matches all the filters.
 
-    Each event has seq, epoch, ts (µs), actor, type, hash (of its batch) and body.
+    In JSON and CSV, each event has seq, epoch, ts (µs), actor, type, hash (of its batch) and body. Readable rows have
+    seq, time, type, who, what and reason; a correction has one for each change.
 
     In Reserved and Denied events, program is the program's registered name. If the request used a different name, it is
     in asked_as.
@@ -167,8 +181,12 @@ def export(cluster: ClusterOptions, output: str) -> None:
     Examples:
       aulario log export -o json > events.jsonl
       aulario log export cluster/server-b -o csv > events.csv
+      aulario log export --person olga --since 2026-10-01 -o xlsx > olga.xlsx
     """
     with _choose_log_and_warn(cluster) as source:
+        if criteria != ALL_EVENTS or readable or output in (TABLE, XLSX):
+            _print_selected_events(source, criteria, output, readable=readable)
+            return
         _print_as_json_or_csv(source.data_dir, partial(_read_event_range, source, 1, None, _export_batch_rows), output)
 
 
@@ -186,6 +204,25 @@ def _choose_log_and_warn(cluster: ClusterOptions) -> Iterator[LogSource]:
         if cluster.data_dir is None and source.note:
             echo(f"from the log in {source.data_dir}; {source.note}", err=True)
         yield source
+
+
+def _print_selected_events(
+    source: LogSource,
+    criteria: EventCriteria,
+    output: str,
+    *,
+    readable: bool,
+    limit: int | None = None,
+    follow: bool = False,
+) -> None:
+    from ops.log import selected_events  # slow to import, and unfiltered output needs no history
+
+    matches = selected_events.find_matches(source, criteria, limit, follow)  # a generator, which runs in the child
+    if readable or output in (TABLE, XLSX):
+        chunks = iterate_in_child_process(source.data_dir, partial(selected_events.describe_matches, matches))
+        selected_events.print_readable_rows(_yield_while_stdout_open(chunks), output, follow)
+    else:
+        _print_as_json_or_csv(source.data_dir, partial(selected_events.export_matches, matches), output)
 
 
 def _read_latest_events(
@@ -206,19 +243,12 @@ def _read_latest_events(
         yield events
         return
     head = EMPTY if last_batch is None else head_of(last_batch)
-    with ExitStack() as stack:
-        tailers = [
-            stack.enter_context(closing(LogTailer(data_dir, partial(click.echo, err=True), after=head)))
-            for data_dir in source.replicas or [source.data_dir]
-        ]
+    with closing(ReplicaTailer(source.replicas or [source.data_dir], head)) as tailer:
         yield events
         while True:
-            time.sleep(FOLLOW_POLL_S)
             yield None
-            for batch in chain.from_iterable(tailer.read_new_batches() for tailer in tailers):
-                if batch.last_seq > commit_seq:  # otherwise another replica had it first
-                    commit_seq = batch.last_seq
-                    yield tuple(convert(exporter, batch))
+            for batch in tailer.poll():
+                yield tuple(convert(exporter, batch))
 
 
 def _yield_while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:

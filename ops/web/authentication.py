@@ -44,7 +44,7 @@ from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, REQUESTER, Principal, faculty, program
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import LINK, ROLES, AccessGrant, hash_secret, now_us
-from ops.cluster.grants.store import SESSION_PREFIX, SIGNED_OUT, GrantStore
+from ops.cluster.grants.store import SESSION_PREFIX, GrantStore
 from ops.cluster.sign_in_codes import (
     hash_sign_in_code,
     random_code,
@@ -53,6 +53,7 @@ from ops.cluster.sign_in_codes import (
     web_directory,
 )
 from ops.terminal.options import pasteable_command, pasteable_option
+from ops.text.reasons import SIGNED_OUT
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
 

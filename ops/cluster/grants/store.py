@@ -23,7 +23,6 @@ from projections.rooms.directory.grants import grant_id_of
 from projections.rooms.domain.attribution import Attribution
 
 REVOKED: Final = "revoked"
-SIGNED_OUT: Final = "signed out"
 COMPROMISED: Final = "compromised"
 SESSION_PREFIX: Final = "session_"
 

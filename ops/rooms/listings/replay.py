@@ -28,6 +28,7 @@ from ops.log.most_recent_log import log_options, select_log_source
 from ops.log.reader import last_seq_to_read, open_log_readonly, read_batches_until
 from ops.log.subprocess_reader import SubprocessIterator, iterate_in_child_process
 from ops.rooms.listings.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
+from ops.rooms.listings.omitted_events import print_note_on_omitted_events
 from ops.rooms.options.allocation_filter import AllocationFilter, add_filter_options
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
@@ -131,10 +132,16 @@ def replay(
             click.echo(f"changes {start}", err=True)
             changes = list(selected.select_changes(history, since_seq, first_day))
             print_changes(history, changes, output)
-            if not changes:  # an allocation that began and was closed in the period is no net change
-                steps = selected._replace(include_ended=True).select_changes(history, since_seq, first_day)
-                print_notes_on_closed_terms(history, (step.allocation for step in steps))
+            if not selected.include_ended:
+                steps = list(selected._replace(include_ended=True).select_changes(history, since_seq, first_day))
+                if not changes:  # an allocation that began and was closed in the period is no net change
+                    print_notes_on_closed_terms(history, (step.allocation for step in steps))
+                if len(steps) > len(changes):
+                    echo(f"note: this is the net change of {len(steps)} steps; add --all to see each", err=True)
         sys.stdout.flush()
+        # These options ask what happened. Without them, the question is only who has which room.
+        if since_seq is not None or selected.include_ended or selected.person is not None:
+            print_note_on_omitted_events(cluster, history, selected, since_seq or 0)
 
     with select_log_source(cluster) as source:
         verified_seq = 0

@@ -25,12 +25,12 @@ from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import write_file_atomically
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import dates_in_words
+from ops.text.events import request_event_key
 from ops.text.placements import booked_times_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import LANGUAGES, Translations, get_translations
 from ops.web.chat.program_schedule import format_rooms_with_building
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import request_event_key
 from ops.web.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
 from projections.rooms.history.booking import Booking

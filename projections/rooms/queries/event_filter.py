@@ -1,4 +1,4 @@
-"""Select the log events that affected a room, the meetings of a date, or a faculty."""
+"""Select the log events that affected a room, the meetings of a date, a faculty, a program or a term."""
 
 from __future__ import annotations
 
@@ -6,12 +6,14 @@ from collections.abc import Iterator
 from datetime import date
 from functools import cache, cached_property
 
+from es.name_validation import fold_for_search
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
-from projections.rooms.events import Corrected, TermDated
+from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.queries.timetable import listed_names
 
 
 class EventFilter:
@@ -20,6 +22,8 @@ class EventFilter:
     room         a room's current or former name. A joined room and its parts match each other
     day          the date of a meeting or closure, not the date on which the event was logged
     faculty_id   the faculty of a request that the event decided or changed
+    program      the id or name of such a request's program, or the name of its section
+    term         the name of the event's term
     """
 
     def __init__(
@@ -29,15 +33,21 @@ class EventFilter:
         room: str | None = None,
         day: date | None = None,
         faculty_id: int | None = None,
+        program: str | None = None,
+        term: str | None = None,
     ) -> None:
-        self._history, self._room, self._day, self._faculty_id = history, room, day, faculty_id
+        self.has_conditions = any(value is not None for value in (room, day, faculty_id, program, term))
+        self._program, self._term = program and fold_for_search(program), term
+        self._history, self.room, self._day, self._faculty_id = history, room, day, faculty_id
         self._includes_day = cache(self._times_include_day)
         self._room_positions_by_term: dict[str, set[int]] = {}
         """The catalog positions of the matching rooms, for each term that can match."""
-        for name, term in history.terms.items():
-            calendar = term.calendar_at(history.seq)
+        for name, term_history in history.terms.items():
+            if term not in (None, name):
+                continue
+            calendar = term_history.calendar_at(history.seq)
             if day is None or (calendar is not None and day in calendar):
-                self._room_positions_by_term[name] = _overlapping_positions(term, room)
+                self._room_positions_by_term[name] = _overlapping_positions(term_history, room)
 
     def matches(self, seq: int) -> bool:
         history = self._history
@@ -45,14 +55,21 @@ class EventFilter:
             return self._is_candidate(booking) and self._matches_request_event(booking)
         note = history.event_summary(seq)
         assert note is not None, "an event of no request has a summary"
-        if note.type == Corrected.__name__:
-            return any(self.revised_requests(seq)) or self._matches_closure(dict(note.body)["term"], seq)
-        if note.type == TermDated.__name__ and self._day is not None and self._faculty_id is None:
-            term = history.terms[dict(note.body)["term"]]
-            old_calendar, calendar = term.calendar_at(seq - 1), term.calendar_at(seq)
-            if old_calendar is not None and calendar is not None and self._room_positions_by_term.get(term.name):
-                return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
-        return False
+        if note.type == Corrected.__name__ and any(self.revised_requests(seq)):
+            return True
+        term = dict(note.body).get("term", "")
+        if self._faculty_id is not None or self._program is not None or not self._room_positions_by_term.get(term):
+            return False
+        return self._matches_term_event(note.type, history.terms[term], seq)
+
+    def matches_program(self, booking: Booking) -> bool:
+        """Return whether a booking belongs to the selected program, by its first or its latest name."""
+        if self._program is None or self._program == str(booking.program_id):
+            return True
+        latest = booking.at(self._history.seq)
+        names = {booking.program, booking.sent_program, latest.name, *booking.registered_names}
+        names |= listed_names(latest.requirements.further_names)
+        return self._program in map(fold_for_search, names)
 
     def revised_requests(self, seq: int) -> Iterator[int]:
         """Yield the numbers of the requests that correction `seq` changed in a way that matches."""
@@ -69,12 +86,14 @@ class EventFilter:
         return numbers
 
     def _is_candidate(self, booking: Booking) -> bool:
-        if self._room is not None and booking.number not in self._requests_of_room:
+        if self.room is not None and booking.number not in self._requests_of_room:
+            return False
+        if not self.matches_program(booking):
             return False
         return self._faculty_id in (None, booking.faculty_id) and booking.term.name in self._room_positions_by_term
 
     def _matches_request_event(self, booking: Booking) -> bool:
-        if self._room is None and self._day is None:
+        if self.room is None and self._day is None:
             return True
         scope = ALWAYS
         if release := booking.release or booking.at(booking.seq - 1).release:
@@ -103,15 +122,30 @@ class EventFilter:
         times_by_room: dict[int | None, Times] = {
             position: times for position, times, _ in booking.placements if position in positions
         }
-        if self._room is None:
+        if self.room is None:
             times_by_room[None] = Times.of(booking.hours)
         return times_by_room
 
     def _matches_times(self, booking: Booking, times: Times) -> bool:
         return self._includes_day(booking.term.name, times, is_weekly(booking.hours))
 
+    def _matches_term_event(self, event_type: str, term: TermRoomHistory, seq: int) -> bool:
+        if self._term is not None and self.room is None and self._day is None:
+            return True
+        if event_type == Corrected.__name__:
+            return self._matches_closure(term.name, seq)
+        if event_type == TermDated.__name__ and self._day is not None:
+            old_calendar, calendar = term.calendar_at(seq - 1), term.calendar_at(seq)
+            if old_calendar is not None and calendar is not None:
+                return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
+        if event_type == TermRelisted.__name__ and self.room is not None and self._day is None:
+            old_catalog, catalog = term.catalog_at(seq - 1), term.catalog_at(seq)
+            changed_rooms = set(old_catalog.current_rooms) ^ set(catalog.current_rooms)
+            return any(term.position_of(room.id) in self._room_positions_by_term[term.name] for room in changed_rooms)
+        return False
+
     def _matches_closure(self, term: str, seq: int) -> bool:
-        return self._faculty_id is None and any(
+        return any(
             change.seq == seq
             and change.room in self._room_positions_by_term.get(term, ())
             and self._includes_day(term, change.scope, False)

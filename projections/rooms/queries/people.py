@@ -18,9 +18,14 @@ def person_of_event(history: RequestHistory, seq: int) -> str | None:
     return history.person(seq)
 
 
+def spellings_of_person(history: RequestHistory, name: str) -> set[str]:
+    """Return the names in the log that differ from `name` at most in case and accents."""
+    return {known for known in history.people if fold_for_search(known) == fold_for_search(name)}
+
+
 def events_of_person(history: RequestHistory, name: str) -> set[int]:
     """Return the events that a person or token caused. Case and accents are ignored."""
-    spellings = {known for known in known_people(history) if fold_for_search(known) == fold_for_search(name)}
+    spellings = spellings_of_person(history, name)
     return {seq for seq, attribution in history.attributed_events() if attribution.name in spellings}
 
 

@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
+from ops.log.event_criteria import KINDS
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
 from ops.text.actors import actor_in_words, person_in_words
-from ops.text.dates import date_in_words, date_range_in_words, dates_in_words
+from ops.text.dates import date_in_words, dates_in_words
+from ops.text.events import EventRow, breaks_in_words, build_event_row, event_in_words, steps_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import closure_updates_in_words
-from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
-from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.permissions import principal_for_faculty, principal_for_undo
@@ -28,13 +28,10 @@ from ops.web.rooms.pages.administration.import_list import import_result_in_word
 from ops.web.rooms.pages.administration.log_filters import LogFilters
 from ops.web.rooms.views.downloads import table_download_response
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.localization import KINDS, event_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
-from projections.rooms.domain.term_calendar import parse_date
-from projections.rooms.history.booking import BookingStep
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
 from projections.rooms.queries.import_summaries import summarize_import
@@ -45,7 +42,6 @@ from projections.rooms.queries.request_schedules import (
 
 PATH: Final = "/registro"
 DENIED: Final = "Denied"
-CORRECTED: Final = "Corrected"
 EVENTS: Final = 25
 """The number of events per page."""
 REQUESTS_NAMED: Final = 3
@@ -67,15 +63,6 @@ class DescribedEvent(NamedTuple):
     event: LogEvent
     description: str
     actor: str
-
-
-class EventListRow(NamedTuple):
-    """A row in the list of events. `omitted_count` counts the changed requests that `changes` leaves out."""
-
-    described_event: DescribedEvent
-    changes: Sequence[str]
-    omitted_count: int
-    reason: str = ""
 
 
 class RoomsAtEvent(NamedTuple):
@@ -172,36 +159,21 @@ def _parse_event_number(text: str, last: int, translate: Translations) -> int:
 
 def _describe_event(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
     who = actor_in_words(follower.history, event.seq, event.actor, translate)
-    return DescribedEvent(event, event_in_words(event, follower, translate), who)
+    return DescribedEvent(event, event_in_words(event, follower.history, translate), who)
 
 
-def _event_list_row(
-    event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations
-) -> EventListRow:
-    """Describe an event and, for a correction, its first changes that match the filters."""
-    described, history = _describe_event(event, follower, translate), follower.history
-    if logged := filters.imports.get(event.seq) or filters.undone_imports.get(event.seq):
-        summary = summarize_import(history, logged)
-        key = "log.imported" if event.seq in filters.imports else "log.import_undone"
-        what = translate(key, term=summary.term, result=import_result_in_words(summary, translate))
-        if len(summary.faculty_ids) > 1:  # the event's role is only that of the first row's faculty
-            described = described._replace(actor=person_in_words(history, event.seq, translate))
-        return EventListRow(described._replace(description=what), (), 0)
-    if event.type != CORRECTED:
-        principals = event.body.get("principals")  # of a new link or token
-        return EventListRow(described, [", ".join(principals)] if principals else (), 0)
-    updates = list(closure_updates(history, event.body["term"], event.seq))
-    updates = [update for update in updates if update.room == filters.room] or updates
-    changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
-    numbers = list(filters.subject.revised_requests(event.seq))
-    steps = [history.booking_by_number(number).step_at(event.seq) for number in numbers[:REQUESTS_NAMED]]
-    changes += _steps_in_words(steps, translate)
-    omitted = len(numbers[REQUESTS_NAMED:])
-    if not changes:
-        return EventListRow(described, (), omitted)
-    # Readers look for a course or a room, so the first change is the headline.
-    reason = translated_reason(event.body["reason"], translate)
-    return EventListRow(described._replace(description=changes[0]), changes[1:], omitted, reason)
+def _event_list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations) -> EventRow:
+    """Describe an event, or the whole import that it begins."""
+    history = follower.history
+    logged = filters.imports.get(event.seq) or filters.undone_imports.get(event.seq)
+    if logged is None:
+        return build_event_row(event, history, filters.selection.subject, translate, REQUESTS_NAMED)
+    summary = summarize_import(history, logged)
+    key = "log.imported" if event.seq in filters.imports else "log.import_undone"
+    headline = translate(key, term=summary.term, result=import_result_in_words(summary, translate))
+    if len(summary.faculty_ids) > 1:  # the event's role is only that of the first row's faculty
+        return EventRow(event, person_in_words(history, event.seq, translate), [headline])
+    return EventRow(event, actor_in_words(history, event.seq, event.actor, translate), [headline])
 
 
 def _format_verify_command(verifier: LogVerifier) -> str | None:
@@ -230,14 +202,14 @@ async def _room_map_at_event(
     changed_rooms.update(update.room for update in updates)
     changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)
     sentences += closure_updates_in_words(updates, translate)
-    sentences += _breaks_in_words(event, translate)
+    sentences += breaks_in_words(event, translate)
 
     booking = history.booking_of_event(seq)
     if booking is None:
-        sentences += _steps_in_words(steps, translate)
+        sentences += steps_in_words(steps, translate)
     elif event.type == "Released" and booking.release and booking.release.since:
         changed_rooms.update(room for room, _ in steps[0].effect().removed if room)
-        sentences = list(_steps_in_words(steps, translate))
+        sentences = list(steps_in_words(steps, translate))
     elif booking.hours and event.type != DENIED:
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
         rooms = [booking.term.catalog.ids[placement.room] for placement in booking.placements]
@@ -267,20 +239,6 @@ def _room_state_changes(
             counts[f"log.became.{cell.state}"] += 1
             changed_rooms.add(cell.room.id)
     return changed_rooms, [translate(key, count=count) for key, count in counts.items()]
-
-
-def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
-    for first, last, name in event.body.get("pauses", ()):
-        yield translate(
-            "placements.break", name=name, when=date_range_in_words(parse_date(first), parse_date(last), translate)
-        )
-
-
-def _steps_in_words(steps: Iterable[BookingStep], translate: Translations) -> Iterator[str]:
-    for step in steps:
-        # Events name a booking as it is called now, but a rename shows both names.
-        booking = step.before if step.before.name != step.after.name else step.after.at(step.after.history.seq)
-        yield from (f"{booking.full_name}: {phrase}" for phrase in step_in_words(step, translate))
 
 
 def _term_of_event(event: LogEvent, follower: LogFollower) -> str | None:

@@ -35,6 +35,7 @@ from ops.text.corrections import (
 )
 from ops.text.dates import date_in_words, dates_in_words
 from ops.text.effects import effect_sentences, meeting_days_in_words, schedule_changes_in_words
+from ops.text.events import event_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
@@ -56,7 +57,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import parse_date_or_none
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url, url_with_query
-from ops.web.rooms.views.localization import blocking_request, event_in_words, redirect_with_refusal, refusal_in_words
+from ops.web.rooms.views.localization import blocking_request, redirect_with_refusal, refusal_in_words
 from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
@@ -217,7 +218,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             problem = translate(
                 "preview.undo_conflict",
                 seq=str(later_event.seq),
-                event=event_in_words(later_event, follower, translate),
+                event=event_in_words(later_event, follower.history, translate),
             )
             return _render_refusal_page(request, origin, problem, later_event.seq)
         return await redirect_to_preview(request, origin, command)

@@ -1,0 +1,149 @@
+"""Internal: describe log events, for the log page and the readable rows of `log tail` and `log export`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from ops.text.actors import actor_in_words
+from ops.text.dates import date_in_words, date_range_in_words, meetings_in_words
+from ops.text.meeting_times import hours_in_words
+from ops.text.placements import closure_updates_in_words
+from ops.text.reasons import SIGNED_OUT, translated_reason
+from ops.text.requests import named_rooms, room_counts_in_words
+from ops.text.timeline import step_in_words
+from ops.text.translations import Translations
+from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.event_filter import EventFilter
+from projections.rooms.queries.event_log import LogEvent
+from projections.rooms.queries.request_schedules import closure_updates, schedule_of_booking
+
+_NAMES_MAX: Final = 10
+"""The number of names in an event's description. A restore revokes every link and token in one event."""
+
+
+class EventRow(NamedTuple):
+    """An event in words. `lines` begins with its headline, and leaves out `omitted_count` changed bookings."""
+
+    event: LogEvent
+    actor: str
+    lines: Sequence[str]
+    reason: str = ""
+    omitted_count: int = 0
+
+
+def build_event_row(
+    event: LogEvent,
+    history: RequestHistory,
+    subject: EventFilter,
+    translate: Translations,
+    bookings_max: int | None = None,
+) -> EventRow:
+    """Describe an event and, for a correction, those of its changes that match `subject`."""
+    actor = actor_in_words(history, event.seq, event.actor, translate)
+    headline = event_in_words(event, history, translate)
+    reason = event.body.get("reason") if event.request is None else history.steps_at(event.seq)[0].reason
+    reason = translated_reason(reason, translate) if reason and reason != SIGNED_OUT else ""
+    if event.type != "Corrected":
+        return EventRow(event, actor, [headline, *_details_in_words(event, history, translate)], reason)
+
+    updates = list(closure_updates(history, event.body["term"], event.seq))
+    updates = [update for update in updates if update.room == subject.room] or updates
+    changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
+    numbers = list(subject.revised_requests(event.seq))
+    steps = [history.booking_by_number(number).step_at(event.seq) for number in numbers[:bookings_max]]
+    changes += steps_in_words(steps, translate)
+    # Readers look for a course or a room, so the changes replace the general headline.
+    return EventRow(event, actor, changes or [headline], reason, len(numbers) - len(steps))
+
+
+def _details_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> Iterator[str]:
+    """Yield the roles of a new grant, the breaks of a term, or the rules that changed."""
+    if principals := event.body.get("principals"):
+        yield ", ".join(principals)
+    yield from breaks_in_words(event, translate)
+    if event.type != "TermRulesSet":
+        return
+    old_rules = history.rules(event.body["term"], event.seq - 1)
+    for rule, label in translate.table("term_rules.fields").items():
+        value = event.body[rule]
+        if old_rules is not None and value == getattr(old_rules, rule):
+            continue
+        if rule == "open_to":
+            value = translate(f"term_rules.audiences.{value}")
+        elif rule == "lock_past":
+            value = translate("log.rules.on" if value else "log.rules.off")
+        elif isinstance(value, tuple):
+            listed = hours_in_words(value, translate) if rule == "hours" else ", ".join(value)
+            value = listed or translate(f"log.rules.empty_{rule}")
+        yield f"{label}: {value}"
+
+
+def breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
+    for first, last, name in event.body.get("pauses", ()):
+        yield translate(
+            "placements.break", name=name, when=date_range_in_words(parse_date(first), parse_date(last), translate)
+        )
+
+
+def steps_in_words(steps: Iterable[BookingStep], translate: Translations) -> Iterator[str]:
+    for step in steps:
+        # Events name a booking as it is called now, but a rename shows both names.
+        booking = step.before if step.before.name != step.after.name else step.after.at(step.after.history.seq)
+        yield from (f"{booking.full_name}: {phrase}" for phrase in step_in_words(step, translate))
+
+
+def event_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+    """Describe an event in one sentence. Events of other applications are described only by their type."""
+    if booking := history.booking_of_event(event.seq):
+        return _request_event_in_words(booking, translate)
+    fields = {name: value for name, value in event.body.items() if value is not None}
+    if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):
+        for key in ("amended", "dismissed"):
+            if key in fields:
+                return translate(f"log.what.{key}", count=fields[key], term=fields["term"], reason=fields["reason"])
+    if event.type == "GrantCreated":
+        return translate(f"log.what.{fields['kind']}_created", name=fields["name"])
+    if event.type in ("LinkRedeemed", "GrantsRevoked", "FacultiesAdded"):
+        names = list(dict.fromkeys(fields.get("names") or [name for _, name in fields["faculties"]]))
+        key = "signed_out" if fields.get("reason") == SIGNED_OUT else event.type
+        shown_names = names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], "…"]
+        return translate(f"log.what.{key}", count=len(names), names=", ".join(shown_names))
+    if event.type == "EpochStarted":
+        return translate(f"log.epochs.{fields['cause']}", server=fields["primary"])
+    if event.type == "InSyncChanged":
+        return translate("log.what.InSyncChanged", count=len(fields["in_sync"]), servers=", ".join(fields["in_sync"]))
+    if event.type == "AlertRaised" and fields["code"] in translate.table("log.alerts"):
+        return translate(f"log.alerts.{fields['code']}", term=fields.get("term", ""))
+    if event.type in translate.table("log.what"):
+        return translate(f"log.what.{event.type}", **fields)
+    return translate("log.other", type=event.type)
+
+
+def _request_event_in_words(booking: Booking, translate: Translations) -> str:
+    schedule, parameters, (classrooms, labs, mobile) = schedule_of_booking(booking), booking.parameters, booking.rooms
+    rooms = named_rooms([placement.room for placement in schedule.placements], translate)
+    name, times = booking.at(booking.history.seq).name, meetings_in_words(schedule.when, translate)
+    key, day = request_event_key(booking, translate)
+    if booking.rejection is not None:
+        key = f"request_{booking.rejection.cause}"
+    elif booking.owner and key in ("Reserved", "Expired"):
+        key = f"request_{key.lower()}"
+    return translate(
+        f"log.what.{key}",
+        owner=booking.owner,
+        program=f"{name} ({times})" if times else name,
+        faculty=booking.faculty,
+        given=rooms or room_counts_in_words(translate, len(classrooms) + len(mobile), len(labs)),
+        asked=room_counts_in_words(translate, parameters.classrooms, parameters.labs),
+        day=day,
+    )
+
+
+def request_event_key(booking: Booking, translate: Translations) -> tuple[str, str]:
+    """Return the key of the text for event `booking.seq` and, for a release from a day on, that day."""
+    if booking.ended_seq == booking.seq and booking.release and booking.release.since:
+        return "released_from", date_in_words(parse_date(booking.release.since), translate)
+    return "unsatisfiable" if booking.is_unsatisfiable else booking.history.event_type(booking.seq), ""
