@@ -11,7 +11,7 @@ from ops.text.reasons import translated_reason
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, ResultExplanation
+from projections.rooms.queries.explanations import FEWER, NOT_ENOUGH, WHOLE, ResultExplanation
 from projections.rooms.queries.requests import EndEvent
 
 HAD_MAX: Final = 3
@@ -20,7 +20,12 @@ NAMED_ROOMS_MAX: Final = 2
 
 
 def result_reason_in_words(
-    reason: ResultExplanation, language: str, *, lists_rooms: bool = True, calendar: TermCalendar | None = None
+    reason: ResultExplanation,
+    language: str,
+    *,
+    lists_rooms: bool = True,
+    calendar: TermCalendar | None = None,
+    was_confirmed: bool = True,
 ) -> str:
     """Explain why a request got its result, in `language` (one of `ops.text.translations.LANGUAGES`).
 
@@ -44,7 +49,8 @@ def result_reason_in_words(
         if reason.taken and lists_rooms:
             sentences.append(_taken_rooms_in_words(reason, translate))
     else:
-        sentences.append(translate("reason.enough" if reason.code == MOBILE else "reason.whole", left=rooms_left_text))
+        is_met = was_confirmed and reason.code == WHOLE
+        sentences.append(translate("reason.whole" if is_met else "reason.enough", left=rooms_left_text))
     if reason.code == FEWER:
         granted_rooms_text = room_counts_in_words(translate, reason.classrooms + reason.mobile, reason.labs)
         sentences.append(translate("reason.fewer", rooms=granted_rooms_text))
@@ -59,6 +65,8 @@ def result_reason_in_words(
         sentences.append(translate(f"reason.together{fitting}", building=reason.building, count=count))
     elif reason.code != NOT_ENOUGH:
         sentences.append(translate("reason.apart"))
+    if not was_confirmed and reason.code != NOT_ENOUGH:
+        sentences.append(translate("reason.only_held"))
     return " ".join(sentences)
 
 

@@ -35,6 +35,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.shortfalls import BlockedRow, blocked_room_rows, remedy_in_words
 from ops.text.timeline import LifecycleStep, describe_lifecycle_steps
 from ops.text.translations import get_translations
+from ops.text.why_not import explain_why_not
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
@@ -52,6 +53,7 @@ from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from projections.rooms.queries.room_status import CLOSED, SHARED, RoomStatusQuery
 from projections.rooms.queries.shortfalls import Shortfall, shortfall_of
 from projections.rooms.queries.timetable import is_listed_under
+from projections.rooms.queries.why_not import RoomReason
 
 SHOWN_MAX = 10
 LANGUAGE = "en"
@@ -69,6 +71,8 @@ class ExplainedRequest(NamedTuple):
     blocked_rows: Sequence[BlockedRow]
     past_placements: Sequence[RoomPlacement]
     attributions: Sequence[Mapping[str, Any]]
+    was_confirmed: bool
+    why_not: Sequence[tuple[RoomReason, str]]
 
 
 class Explanations(NamedTuple):
@@ -82,12 +86,13 @@ class Explanations(NamedTuple):
 @click.command()
 @click.argument("what", metavar="TRANSACTION|ROOM|PROGRAM", type=NAME)
 @log_options
+@click.option("--why-not", type=NAME, metavar="ROOM", help="Say why the request did not get this room.")
 @output_option(TABLE, JSON)
-def explain(what: str, cluster: ClusterOptions, output: str) -> None:
+def explain(what: str, cluster: ClusterOptions, why_not: str | None, output: str) -> None:
     """Explain the result of a request: which rooms were free, who had the others, and what would help after a denial.
 
     Identify the request by its transaction id (the first eight characters of a UUID suffice), by a room that it has or
-    had, by its program, or by a text in its details. The newest requests come first.
+    had, by its program or section, or by a text in its details. The newest requests come first.
 
     Like `aulario allocations`, this command reads a log.
 
@@ -95,11 +100,15 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     Examples:
       aulario explain B03-C12 --dir cluster
       aulario explain "Ingeniería de Sistemas"
+      aulario explain Algebra --why-not B01-C02
       aulario explain 0b0e6f5c-6f0e-4a86-9d0c-0c8f6a3a1f52 -o json
     """
 
     def read_explanations(history: RequestHistory) -> Explanations:
-        return _find_and_explain(history, what, viewed_day(history))
+        other_room = None if why_not is None else history.find_room_id(why_not)
+        if why_not is not None and other_room is None:
+            raise CommandExit(f"no room is called {why_not!r}; `aulario room list` shows the names", USAGE)
+        return _find_and_explain(history, what, viewed_day(history), other_room)
 
     explanations = query_longest_log(cluster, RequestHistory(), read_explanations)
     if output == JSON:
@@ -111,19 +120,22 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     for index, explanation in enumerate(explanations.requests):
         if index or explanations.room_status is not None:
             click.echo()
-        echo("\n".join(_explanation_lines(explanation)))
-        _print_shortfall(explanation)
+        if why_not is None:
+            echo("\n".join(_explanation_lines(explanation)))
+            _print_shortfall(explanation)
+        else:
+            _print_why_not(explanation)
     if explanations.omitted_count:
         omitted_text = format_count(explanations.omitted_count, "older request")
         echo(f"\n{omitted_text} left out: `aulario allocations --all` has those that got rooms.")
 
 
-def _find_and_explain(history: RequestHistory, search_text: str, today: date) -> Explanations:
+def _find_and_explain(history: RequestHistory, search_text: str, today: date, other_room: str | None) -> Explanations:
     """Explain the requests of the named transaction, room or program. Raise CommandExit if it is unknown."""
     requests = RequestQuery(history)
     lifecycles = sorted(requests.find_by_id(search_text, today), reverse=True)
     room_status = None
-    if not lifecycles and (room := _find_room_id(history, search_text)) is not None:
+    if not lifecycles and (room := history.find_room_id(search_text)) is not None:
         tenures = RoomStatusQuery(history).history(room)
         lifecycles = [
             lifecycle
@@ -141,6 +153,9 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date) ->
             if name in (fold_for_search(lifecycle.program), fold_for_search(lifecycle.asked_as or ""))
             or is_listed_under(name, list(map(fold_for_search, lifecycle.requirements.further_names)))
         ]
+        if not lifecycles:  # one section, such as "Algebra 02"
+            sections = history.search(lambda booking: fold_for_search(booking.name) == name)
+            lifecycles = [found for each in sections if (found := requests.lifecycle_of(each.number, today))]
         # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
         lifecycles = lifecycles or sorted(
             requests.find_by_id(expand_abbreviated_id(search_text, history.transaction_ids()), today), reverse=True
@@ -152,7 +167,9 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date) ->
         ]
         if not lifecycles:
             raise CommandExit(f"no transaction, room or program is called {search_text!r}", USAGE)
-    explained = [_explain_request(history, requests, lifecycle, today) for lifecycle in lifecycles[:SHOWN_MAX]]
+    explained = [
+        _explain_request(history, requests, lifecycle, today, other_room) for lifecycle in lifecycles[:SHOWN_MAX]
+    ]
     return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
 
 
@@ -235,15 +252,8 @@ def _describe_faculty_restriction(history: RequestHistory, room: str) -> str:
     return f" It is kept for {printable_text(', '.join(kept_for))}." if kept_for else ""
 
 
-def _find_room_id(history: RequestHistory, name: str) -> str | None:
-    terms = history.terms.values()
-    ids = [(room, room) for term in terms for room in term.catalog.ids]
-    ids += [(former_id, term.catalog.ids[position]) for term in terms for former_id, position in term.former.items()]
-    return next((room for known_id, room in ids if fold_for_search(known_id) == fold_for_search(name)), None)
-
-
 def _explain_request(
-    history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle, today: date
+    history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle, today: date, other_room: str | None
 ) -> ExplainedRequest:
     reason = build_explanation(history, lifecycle.number)
     other_requests = [other for number in reason.others if (other := requests.lifecycle_of(number)) is not None]
@@ -263,6 +273,8 @@ def _explain_request(
         blocked_rows=blocked_room_rows(history, lifecycle, shortfall.blocked, translate),
         past_placements=past_placements_of(history, lifecycle.number),
         attributions=people,
+        was_confirmed=bool(history.booking_by_number(lifecycle.number).confirmed_seq),
+        why_not=explain_why_not(history, lifecycle.number, other_room, translate) if other_room else (),
     )
 
 
@@ -293,8 +305,22 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
     for seq, ts_us, sentence in explanation.steps:
         yield f"  {format_timestamp(ts_us)}  event {seq}: {printable_text(sentence)}"
     yield printable_text(
-        result_reason_in_words(explanation.reason, LANGUAGE, lists_rooms=False, calendar=schedule.when.calendar)
+        result_reason_in_words(
+            explanation.reason,
+            LANGUAGE,
+            lists_rooms=False,
+            calendar=schedule.when.calendar,
+            was_confirmed=explanation.was_confirmed,
+        )
     )
+
+
+def _print_why_not(explanation: ExplainedRequest) -> None:
+    lifecycle = explanation.lifecycle
+    decided = f"decided {format_timestamp(lifecycle.decided.ts_us)} (event {lifecycle.number})"
+    echo(printable_text(f"{lifecycle.display_label}, term {lifecycle.term}, {decided}:"))
+    for _, sentence in explanation.why_not:
+        echo(f"  {printable_text(sentence)}")
 
 
 def _print_shortfall(explanation: ExplainedRequest) -> None:
@@ -332,7 +358,9 @@ def _print_shortfall(explanation: ExplainedRequest) -> None:
 
 def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
     schedule = explanation.schedule
-    sentence = result_reason_in_words(explanation.reason, LANGUAGE, calendar=schedule.when.calendar)
+    sentence = result_reason_in_words(
+        explanation.reason, LANGUAGE, calendar=schedule.when.calendar, was_confirmed=explanation.was_confirmed
+    )
     reason = {**_record_to_dict(explanation.reason), "in_words": sentence}
     dates = schedule_in_words(schedule, get_translations(LANGUAGE))
     extra_fields = non_empty_fields(
@@ -341,7 +369,8 @@ def _explanation_json_fields(explanation: ExplainedRequest) -> dict[str, Any]:
     extra_fields |= non_empty_fields(
         past=placement_fields(explanation.past_placements, None), details=explanation.lifecycle.details
     )
-    extra_fields |= non_empty_fields(people=explanation.attributions)
+    why_not = [_record_to_dict(cause) | {"in_words": text} for cause, text in explanation.why_not]
+    extra_fields |= non_empty_fields(people=explanation.attributions, why_not=why_not)
     extra_fields["display_name"] = explanation.lifecycle.display_label
     other_requests = [
         {name: _to_json_value(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.earlier_requests

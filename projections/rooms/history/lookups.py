@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import compress
 
+from es.name_validation import fold_for_search
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.history.booking import Booking, BookingStep
@@ -157,6 +158,14 @@ class HistoryLookups(RoomOccupants):
                 known[key] = term in (None, self.term_of(end)) and matches(self.booking(end))
             if known[key]:
                 yield self.booking(end)
+
+    def find_room_id(self, name: str) -> str | None:
+        """Return the id of the room with this current or former name. Case and accents matter only between rooms."""
+        terms = self.terms.values()
+        ids = {former: term.catalog.ids[position] for term in terms for former, position in term.former.items()}
+        ids |= {room: room for term in terms for room in term.catalog.ids}
+        similar_ids = (room for known, room in ids.items() if fold_for_search(known) == fold_for_search(name))
+        return ids.get(name) or next(similar_ids, None)
 
     def find_program_id(self, faculty_id: int, program: str) -> int | None:
         """Return the id of a program that has sent a request, under any name that it used."""

@@ -15,6 +15,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
+from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.driver import Driver
 
 MONDAY = parse_meeting_times(["MO 08:00-09:50"])
@@ -130,3 +131,22 @@ def test_explain_room_names_the_current_holder_including_joined_rooms_and_other_
         "J2 is free.",
         "A7 belongs to Biology.",
     ]
+
+
+def test_why_not_names_the_booking_that_had_the_room(cluster):
+    command = "explain", "arte 01", "--dir", cluster, "--why-not"
+    assert "B01-C01 was taken by Física (all week)." in aulario(*command, "b01-c01").stdout
+    [explanation] = json_lines(aulario(*command, "B01-C01", "-o", "json").stdout)
+    assert [reason["code"] for reason in explanation["why_not"]] == ["taken"]
+    assert aulario(*command, "Z9").returncode == 2
+
+
+def test_rejected_request_is_not_called_met(tmp_path):
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    driver.reserve("t1", 1, 0)
+    driver.reject("t1")
+    log = store(tmp_path / "log", driver.batches)
+    for output in ("table", "json"):
+        text = aulario("explain", "t1", log, "-o", output).stdout
+        assert "only held" in text and "met in full" not in text

@@ -21,6 +21,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.shortfalls import blocked_room_rows
 from ops.text.timeline import describe_lifecycle_steps, step_sentences
 from ops.text.translations import Translations
+from ops.text.why_not import explain_why_not
 from ops.web.actions.commands import may_amend_request
 from ops.web.actions.permissions import may_dismiss, principal_for_faculty, principal_for_undo
 from ops.web.live.log_follower import LogFollower
@@ -116,6 +117,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             **_room_context(history, lifecycle, schedule, translate),
             **explanation_context(request, lifecycle, upcoming_schedule),
             **placement_context(history, lifecycle, person),
+            **_why_not_context(history, number, request.query_params.get("otra", "").strip(), translate),
             entries=entries,
             undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
             arrows=list(_sequence_diagram_arrows(lifecycle, translate)),
@@ -145,7 +147,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         original_rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
         return {
             "why": result_reason_in_words(
-                reason, translate.language, lists_rooms=False, calendar=schedule.when.calendar
+                reason,
+                translate.language,
+                lists_rooms=False,
+                calendar=schedule.when.calendar,
+                was_confirmed=bool(history.booking_by_number(lifecycle.number).confirmed_seq),
             ),
             "why_ended": release_reason_in_words(lifecycle.ended, translate) if lifecycle.ended else "",
             "original_rooms": abbreviate_room_ids(original_rooms) if lifecycle.corrections or lifecycle.ended else None,
@@ -160,6 +166,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         PageRoute(PATH + "/{number:int}", show_request_page, Access.STAFF),
         PageRoute(MEETING_PATH, show_request_page, Access.STAFF),
     ]
+
+
+def _why_not_context(history: RequestHistory, number: int, name: str, translate: Translations) -> dict[str, Any]:
+    room = history.find_room_id(name) if name else None
+    return {
+        "why_not": explain_why_not(history, number, room, translate) if room else (),
+        "why_not_error": translate("log.no_room", room=name[:60]) if name and not room else None,
+    }
 
 
 def _seconds_left_to_answer(request: Request, lifecycle: RequestLifecycle) -> int | None:

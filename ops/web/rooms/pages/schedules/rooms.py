@@ -392,7 +392,9 @@ def _allocation_reason(
             changes = "; ".join(step_sentences(step, translate))
             return f"{changes}: {translated_reason(step.reason, translate)}" if step.reason else changes
     explanation = build_explanation(follower.history, booking.number)
-    return result_reason_in_words(explanation, translate.language, calendar=booking.calendar)
+    return result_reason_in_words(
+        explanation, translate.language, calendar=booking.calendar, was_confirmed=bool(booking.confirmed_seq)
+    )
 
 
 def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:
