@@ -19,6 +19,7 @@ REQUIRED = {
     *(f"correction with {field}" for field in events.Corrected._fields),
     *(f"epoch after {cause}" for cause in ("start", "failover", "switchover")),
     "OutageExtended 1",
+    "pending request",
     "lost",
     "discarded events",
 }
@@ -32,6 +33,8 @@ def occurrences(campus):
             seen[f"{entry.type} {entry.version % ATTRIBUTED}"] += 1
             if entry.type == "Corrected":
                 seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
+    if campus.history.owners:
+        seen["pending request"] += 1
     for note in campus.history.notes.values:
         if note.type == "EpochStarted":
             seen[f"epoch after {dict(note.body)['cause']}"] += 1

@@ -14,12 +14,14 @@ from es.machine import Accepted, Refused
 from projections.rooms import commands
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Reinstate, Release, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
+from projections.rooms.domain.term_rules import DECLINED, REQUESTS_PROGRAM, WITHDRAWN
+from projections.rooms.event_encoding import stamp_of
 from projections.rooms.events import is_operator
 from projections.rooms.history.store import RESULTS
 from projections.rooms.machine import RoomsMachine
@@ -61,6 +63,8 @@ class Probe(NamedTuple):
             "is_refused": isinstance(decision, Refused),
             "events": [event.type for event in decision.events] if isinstance(decision, Accepted) else [],
         }
+        if "causes" in self.expected:
+            facts["causes"] = [stamp_of(event).cause for event in getattr(decision, "events", ())]
         if "single_rooms" in self.expected:
             rooms = (*answer.classrooms, *answer.labs, *answer.mobile)
             facts["single_rooms"] = {part for room in rooms for part in room.split("+")}
@@ -73,7 +77,7 @@ def _machine_with(quotas, terms):
 
 
 def probes_for(history, exchanges, random):
-    """Return probes of every open term's occupancy and alerts, of the quotas, and of retries and deadlines."""
+    """Return probes of every open term's occupancy and alerts, of the quotas, retries, deadlines and answers."""
     open_terms = [term for term in history.terms.values() if term.closed_seq is None]
     probes = []
     for term in open_terms:
@@ -81,6 +85,8 @@ def probes_for(history, exchanges, random):
         probes += _term_probes(history, term)
     if history.programs and open_terms:
         probes += _quota_probes(history, open_terms, random)
+    for booking in history.pending_requests():
+        probes += _answer_probes(history, booking)
     held = [exchange for exchange in exchanges if _is_held(history, exchange)]
     for exchange in (*held, *exchanges[-RETRIES:], *random.sample(exchanges, min(RETRIES, len(exchanges)))):
         probes += _retry_probes(history, exchange)
@@ -201,6 +207,23 @@ def _quota_probes(history, open_terms, random):
         if used:
             yield Probe(command, {"is_refused": True}, quotas=Quotas(**{quota: used}))
         yield Probe(command, {"is_refused": False}, quotas=Quotas(**{quota: used + 1}))
+
+
+def _answer_probes(history, booking):
+    """Answer a pending request in each role. A plain hold would take anyone's answer, and record no cause."""
+    coordinator = Attribution("carla", PROXY, role=f"faculty:{booking.faculty_id}")
+    owner = Attribution(booking.owner, PROXY, role="requester")
+    for attribution, accept, reason, expected in (
+        (coordinator, True, "", {"events": ["Confirmed"]}),
+        (coordinator, False, "exam week", {"causes": [DECLINED]}),
+        (coordinator, False, "", {"code": commands.BAD_FIELD}),
+        (owner, False, "", {"causes": [WITHDRAWN]}),
+        (owner, True, "", {"code": commands.FORBIDDEN}),
+        (owner._replace(name="someone else"), False, "", {"code": commands.FORBIDDEN}),
+        (coordinator._replace(role=f"program:{booking.faculty_id}/*"), True, "", {"code": commands.FORBIDDEN}),
+    ):
+        answer = commands.Answer(booking.transaction_id, booking.faculty_id, accept, attribution, reason)
+        yield Probe(answer, expected, history.ts_us(booking.number))
 
 
 def _is_held(history, exchange):
