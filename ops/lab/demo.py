@@ -125,6 +125,8 @@ def _run_reference_load(seed: int | None, directory: Path | None, output: str) -
 def _summary_lines(summary: Mapping[str, Any], outcome: str) -> Iterator[str]:
     results = ", ".join(f"{summary[name]} {name}" for name in (*COUNTED.values(), "unknown"))
     yield f"results   {summary['programs']} programs: {results}"
+    if summary["denied"]:
+        yield "denied    as intended: the programs ask for more rooms than the campus has"
     if summary["failover_ms"] is None:
         yield "failover  not measured: no result could be attributed to the killed primary's successor"
     else:

@@ -317,11 +317,13 @@ def _verification_notes(
     evidence: CheckpointEvidence, matching_seqs: Sequence[int], config: ClusterConfig | None
 ) -> Iterator[str]:
     yield from evidence.notes
-    if older_count := sum(
-        signed_checkpoint.checkpoint.seq <= max(matching_seqs, default=0)
-        for signed_checkpoint in evidence.checkpoints_with_unknown_key()
-    ):
-        yield f"{_unknown_key_message(older_count, 'older checkpoint')}, as after a rotation"
+    signed_seq = max(matching_seqs, default=0)
+    unverified = (signed.checkpoint for signed in evidence.checkpoints_with_unknown_key())
+    signers = [checkpoint.node for checkpoint in unverified if checkpoint.seq <= signed_seq]
+    if rotated_count := sum(node in evidence.keys for node in signers):
+        yield f"{_unknown_key_message(rotated_count, 'older checkpoint')}, as after a rotation"
+    for node in sorted(set(signers) - evidence.keys.keys()):
+        yield f"the checkpoints of server {node} were not checked; to include them, pass its public key with --key"
     if not matching_seqs and _is_signing_disabled(evidence, config):
         yield _ONLY_CHAINED
 

@@ -62,6 +62,8 @@ def test_review_shows_the_rooms_and_asks_before_accepting(running: RunningCluste
     assert (declined.returncode, json.loads(declined.stdout)["code"]) == (1, "REJECTED")
     accepted = at_terminal("y\n", *arguments, "--review", "--new")
     assert (accepted.returncode, json.loads(accepted.stdout)["status"]) == (0, "ACCEPTED")
+    unanswered = at_terminal("\x04", *arguments, "--review", "--new")  # Ctrl-D aborts the question as Ctrl-C does
+    assert (unanswered.returncode, "Nothing was booked" in unanswered.stderr) == (130, True)
     assert aulario(*arguments, "--review").returncode == 2, "no terminal to confirm in"
 
 

@@ -73,7 +73,8 @@ def test_a_rejection_needs_a_reason_which_its_owner_reads(api, lecturer, coordin
 
 def test_several_answers_get_a_result_each_and_an_invalid_one_stops_all(api, lecturer, coordinator):
     paths = [ask(api, lecturer, new_room())[0] for _ in range(3)]
-    assert api.call("PUT", f"{paths[2]}/answer", {"accept": False}, token=lecturer).json["status"] == "CANCELED"
+    withdrawal = api.call("PUT", f"{paths[2]}/answer", {"accept": False}, token=lecturer).json
+    assert (withdrawal["status"], withdrawal["reason"]) == ("CANCELED", "The request was withdrawn.")
     answers = [{"faculty": 1, "id": path.rpartition("/")[2], "accept": True} for path in paths]
     answers[1]["accept"] = False
     refusal = api.call("PUT", "/answers", {"answers": answers}, token=coordinator)

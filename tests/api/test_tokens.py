@@ -6,6 +6,7 @@ import stat
 from hashlib import sha256
 
 from ops.cluster.status_polling import fetch_status
+from ops.terminal.account import invoking_user_name
 from ops.terminal.exit_codes import USAGE
 from tests.api.browser import Browser
 from tests.process.running_cluster import aulario, wait_for
@@ -20,8 +21,8 @@ def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term
     assert api.call("GET", "/rooms", token=token).status == 200
     assert api.tokens.named(term).hash == sha256(token.encode()).hexdigest()
     assert stat.S_IMODE((api.directory / "web/tokens").stat().st_mode) == 0o700
-    principals_by_name = {row["name"]: row["as"] for row in api.rows("web", "token", "list")}
-    assert principals_by_name[term] == ["auditor:local"]
+    [listed] = (row for row in api.rows("web", "token", "list") if row["name"] == term)
+    assert (listed["as"], listed["created_by"]) == (["auditor:local"], invoking_user_name().name)
     api.run("web", "token", "new", term, code=USAGE)
     api.run("web", "token", "revoke", term)
     refused = api.call("GET", "/rooms", token=token)

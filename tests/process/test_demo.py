@@ -76,4 +76,5 @@ def test_summary_of_the_reference_load_fits_one_screen_and_agrees_with_the_log(t
     events = json_lines(aulario("log", "export", tmp_path / "new/server-b").stdout)
     confirmed = sum(event["type"] == "Confirmed" for event in events)
     assert f"50 programs: {confirmed} accepted" in process.stdout
+    assert "ask for more rooms than the campus has" in process.stdout
     assert sum(map(int, re.findall(r"(\d) of 5", process.stdout))) == confirmed

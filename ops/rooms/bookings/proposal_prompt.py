@@ -51,5 +51,12 @@ def review_proposal(sender: Sender, faculty_id: int, program_id: int, request: P
             click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
     if were_hours_ignored(request.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
-    accept = ask_yes_no(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
+    minutes = HOLD_MS_MAX // 60_000
+    try:
+        accept = ask_yes_no(f"They are held for {minutes} minutes. Take them?")
+    except click.Abort:
+        click.echo(
+            f"\nNothing was booked. The proposal expires within {minutes} minutes, which frees its rooms.", err=True
+        )
+        raise
     return sender.send(Answer(proposal.transaction_id, faculty_id, accept), role)

@@ -112,6 +112,8 @@ def replay(
         echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
         if at is not None:
             source.warn_if_beyond_end(at)
+            if not history.seq:
+                echo("note: --at precedes the log; it means the time of recording, not of a meeting", err=True)
         else:
             source.warn_if_beyond_end(since, start=True)
         if uncommitted:

@@ -13,7 +13,7 @@ from ops.cluster.grants.commands import open_grant_log, warn_if_not_replicated
 from ops.cluster.grants.model import TOKEN
 from ops.cluster.keys import parse_principal
 from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.options import directory_option, load_configuration
+from ops.terminal.options import ClusterOptions, directory_option, load_configuration
 from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable_text
 from ops.terminal.time_zone import local_datetime
 
@@ -79,15 +79,21 @@ def list_tokens(directory: Path, output: str) -> None:
     Example:
       aulario web token list --dir cluster
     """
-    rows = []
-    for entry in _open_user_sessions(directory).grants.list_valid_grants(TOKEN):
+    from ops.log.most_recent_log import query_longest_log
+    from projections.rooms.history.store import RequestHistory
+    from projections.rooms.queries.people import creators_of_grants
+
+    grants, creators, rows = _open_user_sessions(directory).grants, {}, []
+    if grants.log.is_active:  # the account that ran `token new` is only in the event, not in the grant
+        creators = query_longest_log(ClusterOptions(directory), RequestHistory(), creators_of_grants, quiet=True)
+    for entry in grants.list_valid_grants(TOKEN):
         principals = list(map(str, entry.principals))
         rows.append(
             {
                 "name": entry.name,
                 "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
                 "created": str(local_datetime(entry.created_us).date()),
-                "created_by": entry.creator or None,
+                "created_by": entry.creator or creators.get(entry.id),
             }
         )
     print_rows(rows, ("name", "as", "created", "created_by"), output)

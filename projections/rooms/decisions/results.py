@@ -98,7 +98,7 @@ def denied_result(
 
 
 def rejected_result(transaction_id: str) -> Result:
-    return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the faculty rejected the proposal")
+    return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the proposal was rejected or withdrawn")
 
 
 def result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: TransactionOutcome) -> Result:

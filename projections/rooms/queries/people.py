@@ -32,3 +32,13 @@ def events_of_person(history: RequestHistory, name: str) -> set[int]:
 def requests_of_events(history: RequestHistory, seqs: Collection[int]) -> set[int]:
     """Return the numbers of the requests that these events decided, answered, changed or released."""
     return {step.after.number for seq in seqs for step in history.steps_at(seq)}
+
+
+def creators_of_grants(history: RequestHistory) -> dict[str, str]:
+    """Return the person who created each link, token or feed, by grant id, if the log names one."""
+    creators = {}
+    for seq in history.event_seqs(types=["GrantCreated"]):
+        summary, person = history.event_summary(seq), history.person(seq)
+        if summary is not None and person is not None:
+            creators[dict(summary.body)["grant_id"]] = person
+    return creators

@@ -289,6 +289,9 @@ async def build_request_result(api: ApiContext, faculty_id: int, response: Res) 
         receipt=to_api_receipt(response.receipt),
         until=None,
     )
+    if lifecycles and (rejection := api.history.booking_by_number(lifecycles[-1].number).rejection):
+        # The servers' reply is the same for every cause, which only the event records.
+        result.reason = get_translations("en")(f"story.request_{rejection.cause}", reason=rejection.reason)
     if response.status != ACCEPTED or not lifecycles:
         return result
     return _add_dates_to_result(result, booked_times(lifecycles[-1].fit, _term_calendar(api, lifecycles[-1].term)))

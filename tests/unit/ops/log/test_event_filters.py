@@ -21,6 +21,7 @@ from ops.text.events import build_event_row
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms import events
 from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.event_encoding import attribution_of, with_attribution
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from tests.replay.kept_logs import full_history
@@ -69,8 +70,8 @@ def test_filter_by_person_finds_every_event_type_that_a_person_can_cause(batches
     for batch in batches:
         entries = []
         for entry in batch.entries:
-            if entry.application == events.NAME and events.attribution_of(entry) is None:
-                event = events.with_attribution(Event(*entry[2:]), Attribution("Zoë", COMMAND))
+            if entry.application == events.NAME and attribution_of(entry) is None:
+                event = with_attribution(Event(*entry[2:]), Attribution("Zoë", COMMAND))
                 entry = entry._replace(version=event.version, body=event.body)
             entries.append(entry)
         history.apply(decode_batch(encode_batch(1, batch.first_seq, batch.prev_hash, batch.ts_us, entries).data))

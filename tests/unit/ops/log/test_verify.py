@@ -434,3 +434,13 @@ def test_one_valid_saved_checkpoint_among_several_is_enough(history: Path) -> No
     own_history(history, signed(history, batches[1]))
     code, report, _ = against(history, save(history, old_checkpoint, signed(history, batches[1])))
     assert (code, report["unproven"], report["signed_seq"]) == (0, [], batches[1].last_seq)
+
+
+def test_missing_key_of_another_server_is_not_called_a_rotation(history):
+    last_batch = batches_of(history / "server-a")[-1]
+    own_history(history, signed(history, last_batch))
+    keep(history / "server-a", signed(history, last_batch, "b"))
+    (history / "aulario.toml").unlink()
+    code, report = verify(history, "--key", next(history.glob("keys/allowed/server-a.*")))
+    [note] = report["notes"]
+    assert (code, note.startswith("the checkpoints of server b were not checked")) == (0, True)

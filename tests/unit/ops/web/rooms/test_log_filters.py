@@ -59,7 +59,7 @@ def listed_events(site, query):
         ("aula=A2&fecha=2027-03-15", ["move"]),
         ("aula=A2&fecha=2027-03-08", []),
         ("aula=A1&tipo=corrected", ["move", "cancel"]),
-        ("programa=sistemas+choir", ["choir", "enrollment", "release"]),
+        ("programa=sistemas choir", ["choir", "enrollment", "release"]),
         ("facultad=1", ["algebra", "choir", "move", "cancel", "enrollment", "release"]),
     ],
 )
