@@ -8,6 +8,7 @@ frozen or blocked.
 from __future__ import annotations
 
 import signal
+import threading
 import time
 from collections import Counter
 from collections.abc import Callable
@@ -42,7 +43,9 @@ class SlowCommandMonitor:
         self._has_given_up = False
 
     def start(self) -> None:
-        """Start the timer. Call this from the main thread, which must also run the event loop."""
+        """Start the timer. It has no effect unless the event loop runs in the main thread, which handles signals."""
+        if threading.current_thread() is not threading.main_thread():
+            return
         signal.signal(signal.SIGPROF, self._on_timer)
         signal.siginterrupt(signal.SIGPROF, False)
         signal.setitimer(signal.ITIMER_PROF, SAMPLE_INTERVAL_S, SAMPLE_INTERVAL_S)
