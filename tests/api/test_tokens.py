@@ -5,8 +5,8 @@ import re
 import stat
 from hashlib import sha256
 
+from nodes.rooms.client.account import invoking_user_name
 from ops.cluster.status_polling import fetch_status
-from ops.terminal.account import invoking_user_name
 from ops.terminal.exit_codes import USAGE
 from tests.api.browser import Browser
 from tests.process.running_cluster import aulario, wait_for
