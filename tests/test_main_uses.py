@@ -55,8 +55,6 @@ def test_replay_shows_the_allocations_at_each_receipt(failover):
         assert process.returncode == 0, process.stderr
         return [(row["program"], row["classrooms"]) for row in json_lines(process.stdout)]
 
-    # With one server dead, `replay` relies on the commit point, which the other stores with its next heartbeat.
-    wait_for(lambda: "Biology" in aulario("replay", "--dir", running.directory).stdout, "a stored commit point")
     assert allocations_at(before) == [("Algebra", before["aulas"])]
     assert allocations_at(after) == [("Algebra", before["aulas"]), ("Biology", after["aulas"])]
 

@@ -6,9 +6,10 @@ therefore miss confirmed events.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
+from es.log.base import LogHead
 from es.log.lmdb_log import LmdbLog
 from es.replication.metadata_keys import PROPOSED, REGISTER
 
@@ -27,10 +28,15 @@ def commit_points(
 
     The hash of a batch covers all earlier batches, so a log that has a receipt's hash is committed up to there.
     """
-    points = [log.commit_seq() for log in logs]
     proofs = list(receipts)
-    if has_every_log and (replicated := _last_replicated_event(logs, max(points))):
-        proofs.append(replicated)
+    if has_every_log:
+        # An event is committed if every server has it that could be the next primary. The ends are read before the
+        # in-sync set, because a backup that joins later must have caught up with them (R4).
+        heads = {log: log.head() for log in logs}
+        proofs.append(_last_common_event(heads))
+        if len(set(heads.values())) > 1:
+            proofs.append(_last_common_event({log: heads[log] for log in _possible_primaries(logs)}))
+    points = [log.commit_seq() for log in logs]
     for index, log in enumerate(logs):
         for event in proofs:
             if points[index] < event.seq <= log.head().seq:
@@ -40,18 +46,16 @@ def commit_points(
     return points
 
 
-def _last_replicated_event(logs: Sequence[LmdbLog], commit_seq: int) -> CommittedEvent | None:
-    """Return the last event from `commit_seq` on that every server has that could be the next primary."""
-    # The ends are read first, because a backup that joins later must have caught up with them (R4).
-    heads = [log.head() for log in logs]
-    members = _possible_primaries(logs) if len(set(heads)) > 1 else logs
-    seq = min(head.seq for log, head in zip(logs, heads, strict=True) if log in members)
-    while seq >= max(commit_seq, 1):
-        stamp, *others = (log.stamp_at(seq) for log in members)
+def _last_common_event(heads: Mapping[LmdbLog, LogHead]) -> CommittedEvent:
+    """Return the last event that these logs share, or event 0 if all their commit points already include it."""
+    seq = min(head.seq for head in heads.values())
+    commit_seq = min(log.commit_seq() for log in heads)
+    while seq > commit_seq:
+        stamp, *others = (log.stamp_at(seq) for log in heads)
         if stamp is not None and all(other == stamp for other in others):
             return CommittedEvent(seq, stamp.hash.hex())
-        seq = seq - 1 if stamp is None else stamp.first_seq - 1
-    return None
+        seq -= 1
+    return CommittedEvent(0, "")
 
 
 def _possible_primaries(logs: Sequence[LmdbLog]) -> Sequence[LmdbLog]:

@@ -43,7 +43,7 @@ POSITION_COOKIE_S: Final = 30
 POSITION_HEADER: Final = "Aulario-Position"
 UNCONFIRMED_HEADER: Final = "Aulario-Unconfirmed-Since"
 
-_POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", sessions.LASTS, public_timetable.PATH)
+_POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", public_timetable.PATH)
 _POLLED_PREFIXES: Final = (FEED_PATH, f"{public_timetable.PATH}/", f"/{CHAT}/")
 _UNPLANNED_FORMS: Final = (
     sessions.SIGN_IN, sessions.SIGN_OUT, sessions.LANGUAGE, access.PATH, access.TOKENS_PATH, calendars.PATH,

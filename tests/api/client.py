@@ -85,20 +85,21 @@ class Api:
 
     def get(self, path: str, **parameters: object) -> Any:
         """Return the JSON of a successful GET."""
+        if path == "/day":  # door signs are pollers, which may lag
+            self.wait_for_newest_event()
         reply = self.call("GET", f"{path}?{urlencode(parameters)}" if parameters else path)
         assert reply.status == 200, reply.content
         return reply.json
 
     def wait_for_newest_event(self) -> None:
-        """Wait until the web server has read all events that the primary has committed."""
+        """Wait until the web server has read every event. Only pollers and interfaces that do not ask need this."""
         path = f"/events?after={self.cluster.active()['commit']}&limit=1"  # makes the web server read them at once
         wait_for(lambda: self.call("GET", path).status == 200, "the newest event")
 
     def run(self, *arguments: object, code: int = 0) -> str:
-        """Run a command and return its output, once the web process has read its events."""
+        """Run a command and return its output."""
         process = aulario(*arguments, "--dir", self.directory)
         assert process.returncode == code, process.stderr
-        self.wait_for_newest_event()
         return process.stdout
 
     def rows(self, *arguments: object) -> list[Any]:

@@ -13,7 +13,6 @@ from tests.web.in_process import in_process_cluster
 
 DEFAULT_SETTINGS = {
     "AULARIO_NOW": NOW.isoformat(),
-    "AULARIO_TIMING_BEACON_MS": "25",  # the web server learns of a command's events with the next heartbeat
 }
 
 

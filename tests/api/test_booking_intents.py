@@ -196,13 +196,11 @@ class Course:
         return reply.json.get("detail", "")
 
     def request(self):
-        self._api.wait_for_newest_event()
         [request] = self._api.get("/requests", term=self._writer.term)["requests"]
         return request
 
     def meetings(self):
         """Return the start and the room of each meeting in the calendar feed."""
-        self._api.wait_for_newest_event()
         feed = self._api.call("GET", f"/calendar.ics?term={self._writer.term}").content.decode().replace("\r\n ", "")
         meetings = set()
         for block in feed.split("BEGIN:VEVENT")[1:]:

@@ -222,7 +222,6 @@ def carry_out(browser, attempt, scene):
 
 
 def events_after(writer, seq):
-    writer.api.wait_for_newest_event()
     return [event for event in writer.events_after(seq) if event["type"] != "Expired"]
 
 

@@ -14,7 +14,6 @@ def book(api, term):
 
 
 def newest_seq(api):
-    api.wait_for_newest_event()  # creating or revoking a token is an event too
     return api.get("/events", limit=1)["last"]
 
 

@@ -75,7 +75,6 @@ def test_released_grants_keep_working_move_into_the_log_and_stay_revoked(directo
     shutil.copytree(directory / "web", tmp_path / "stale")
 
     def statuses(api):
-        api.wait_for_newest_event()
         token_status = api.call("GET", "/rooms", token="aulario_old").status
         return session_status(api, cookie), token_status, api.send("GET", "/calendario/c0ffee.ics").status
 
@@ -111,7 +110,6 @@ def test_changes_on_a_stopped_cluster_apply_here_at_once_and_are_forwarded_later
     with running(directory) as api, second_interface(api, tmp_path / "b") as other:
         assert api.call("PUT", "/faculties/1/requests/art", {"program": "Art"}, token=tokens[0]).status < 300
         wait_until_forwarded(directory)
-        other.wait_for_newest_event()
         assert [other.call("GET", "/rooms", token=token).status for token in tokens] == [200, 401, 401]
 
 

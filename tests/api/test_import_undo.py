@@ -21,14 +21,12 @@ def import_file(api, writer, tmp_path):
         (file := tmp_path / "list.csv").write_text(text)
         result = aulario("request", "--file", file, "--term", writer.term, "--yes", *options, "--dir", api.directory)
         assert result.returncode == 0, result.stderr
-        api.wait_for_newest_event()
         return result
 
     return send
 
 
 def timetable(api, term):
-    api.wait_for_newest_event()
     return [
         (day, room.id, row["program"], row["start"])
         for day in DAYS

@@ -1,4 +1,4 @@
-"""A browser that the proxy moves to a lagging web interface never sees an older state than on its previous page."""
+"""Where interfaces do not ask the primary, as with NATS, a cookie keeps a browser from seeing an older state."""
 
 import socket
 from concurrent.futures import ThreadPoolExecutor
@@ -35,6 +35,7 @@ def several_machines():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(process, "spans_machines", lambda _: True)
         patch.setattr(primary_link, "LEVEL_WITHIN_US", 1_000_000_000)  # the lagging interface stays ready
+        patch.setattr(log_follower, "POSITIONS_LEVEL", float("inf"))
         yield
 
 

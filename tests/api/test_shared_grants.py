@@ -17,13 +17,22 @@ from nodes.rooms.principals import principal
 from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.sign_in_codes import create_sign_in_code, hash_sign_in_code
 from ops.web.authentication import UserSessions
+from ops.web.live import log_follower
 from tests.api.browser import LINKS, Browser
 from tests.api.client import exported_events
 from tests.api.feeds import grants_of
-from tests.api.second_interface import second_interface_behind
+from tests.api.second_interface import second_interface, second_interface_behind
 from tests.process.running_cluster import aulario, wait_for
 
 TOKENS = "/sistema/programas"
+
+
+@pytest.fixture
+def lagging(api, tmp_path, monkeypatch):
+    """Yield an interface that does not ask the primary, as with NATS, so that only the primary can refuse a grant."""
+    monkeypatch.setattr(log_follower, "POSITIONS_LEVEL", float("inf"))
+    with second_interface(api, tmp_path) as client:
+        yield client
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -72,7 +81,6 @@ def test_session_token_and_feed_work_and_end_on_the_other_interface(api, other, 
     feed = urlsplit(api.run("web", "calendar", "new", "B01-C01").strip()).path
 
     def statuses():
-        other.wait_for_newest_event()
         return (
             person.get("/sesion").status,
             other.call("GET", "/rooms", token=token).status,
@@ -90,37 +98,36 @@ def test_session_token_and_feed_work_and_end_on_the_other_interface(api, other, 
 
 def test_link_redeemed_on_two_interfaces_at_once_gives_one_session(api, other, operator, term):
     code = new_link(operator, term)
-    other.wait_for_newest_event()
     with ThreadPoolExecutor() as pool:
         replies = list(pool.map(lambda interface: submit_code(interface, code), (api, other, api, other)))
     assert sorted(reply.status for reply in replies) == [303, 403, 403, 403]
 
 
-def test_interface_that_has_not_seen_a_redemption_gives_no_second_session(api, other, operator, term):
+def test_interface_that_has_not_seen_a_redemption_gives_no_second_session(api, lagging, operator, term):
     code = new_link(operator, term)
-    other.wait_for_newest_event()
+    lagging.wait_for_newest_event()
     with second_interface_behind():
-        assert [submit_code(interface, code).status for interface in (api, other)] == [303, 403]
+        assert [submit_code(interface, code).status for interface in (api, lagging)] == [303, 403]
 
 
-def test_revoked_token_cannot_write_through_an_interface_that_has_not_seen_the_revocation(api, other, term):
+def test_revoked_token_cannot_write_through_an_interface_that_has_not_seen_the_revocation(api, lagging, term):
     def book(name):
-        return other.call("PUT", f"/faculties/1/requests/{term}-{name}", {"program": name}, token=token)
+        return lagging.call("PUT", f"/faculties/1/requests/{term}-{name}", {"program": name}, token=token)
 
     token = api.token("program:1/*", name=term)
-    other.wait_for_newest_event()
+    lagging.wait_for_newest_event()
     assert book("Art").json["status"] == "ACCEPTED"
     with second_interface_behind():
         api.run("web", "token", "revoke", term)
         last_seq = api.cluster.active()["commit"]
-        assert other.call("GET", "/rooms", token=token).status == 200
+        assert lagging.call("GET", "/rooms", token=token).status == 200
         assert book("Botany").status == 401
     assert api.cluster.active()["commit"] == last_seq
 
 
-def test_revoked_operator_cannot_change_grants_through_an_interface_that_is_behind(api, other, operator, term):
-    dismissed, colleague = moved(operator.invite(term, "operador"), other), operator.invite(f"{term} Eva", "lector")
-    other.wait_for_newest_event()
+def test_revoked_operator_cannot_change_grants_through_an_interface_that_is_behind(api, lagging, operator, term):
+    dismissed, colleague = moved(operator.invite(term, "operador"), lagging), operator.invite(f"{term} Eva", "lector")
+    lagging.wait_for_newest_event()
     with second_interface_behind():
         operator.post(LINKS, retira=term)
         last_seq = api.cluster.active()["commit"]
@@ -130,14 +137,13 @@ def test_revoked_operator_cannot_change_grants_through_an_interface_that_is_behi
             dismissed.post(LINKS, retira=f"{term} Eva"),
         ):
             assert reply.headers["Location"].startswith("/entrar?")
-        assert moved(colleague, other).get("/sesion").status == 204
+        assert moved(colleague, lagging).get("/sesion").status == 204
     assert api.cluster.active()["commit"] == last_seq
 
 
 def test_signing_out_ends_the_session_on_every_interface(api, other, operator, term):
     person = operator.invite(term, "coordinador", 1)
     assert person.post("/salir").headers["Location"] == "/entrar"
-    other.wait_for_newest_event()
     assert [browser.get("/sesion").status for browser in (person, moved(person, other))] == [303, 303]
     assert term not in operator.page(LINKS)
 
@@ -194,7 +200,6 @@ def test_revoked_key_ends_sessions_and_narrows_tokens_on_the_other_interface(api
     person = moved(Browser(api, owner).invite(term, "operador"), other)
     only_token, wider_token = api.token(owner), api.token(owner, "auditor:local")
     api.run("keys", command, owner)
-    other.wait_for_newest_event()
     assert person.get("/sesion").status == 303
     assert [other.call("GET", "/rooms", token=token).status for token in (only_token, wider_token)] == [401, 200]
     assert list(map(str, api.tokens.authenticate(wider_token).principals)) == ["auditor:local"]
@@ -217,10 +222,8 @@ def test_revoking_a_principal_ends_grants_that_depend_on_its_key_from_a_replaced
     api.run("keys", "new", owner)
     token = api.token(owner)
     rotate_keys(keys, principal(owner), keep_old=False)  # like replacing a machine, this logs nothing
-    other.wait_for_newest_event()
     assert other.call("GET", "/rooms", token=token).status == 200
     api.run("keys", "revoke", owner)
-    other.wait_for_newest_event()
     assert other.call("GET", "/rooms", token=token).status == 401
 
 
@@ -231,7 +234,6 @@ def test_proxy_user_loses_a_role_whose_key_was_revoked_on_another_machine(api, t
     config = replace(config, keys=tmp_path / "keys", web=replace(config.web, people={"ana": (owner,)}))
 
     def roles():
-        api.wait_for_newest_event()
         return list(
             map(str, UserSessions(config, tmp_path, open_grant_log(config)).user_for_proxy_name("ana").identities)
         )
@@ -249,7 +251,6 @@ def test_log_names_who_gave_and_ended_access(api, operator, term, monkeypatch):
     new_token(olga, f"{term}-signs")
     olga.post("/salir")
     operator.post(TOKENS, revoca=f"{term}-signs")
-    api.wait_for_newest_event()
 
     rows = re.findall(r'"Description">(.*)</td>\n<td data-head="Who">(.*)</td>', operator.page("/registro?tipo=access"))
     scope = '<br><span class="small soft">operator:local</span>'
@@ -269,7 +270,6 @@ def test_operator_creates_grants_on_a_machine_without_their_secret_key(api, othe
     api.run("keys", "new", owner)
     person = moved(Browser(api, owner).invite(term, "operador"), other)
     secret_path(api.cluster.config.keys, principal(owner)).unlink()
-    other.wait_for_newest_event()
     assert person.post(TOKENS, nombre=term, como=owner).status == 200
     assert person.invite(f"{term} Eva", "operador").get(LINKS).status == 200
 

@@ -13,11 +13,8 @@ from nodes.config.web_interfaces import WebInterfaceConfig
 from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
-from ops.log.reader import committed_batches, open_log_readonly
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.web import process
-from ops.web.live import primary_link
-from projections.rooms.history.store import RequestHistory
 from tests.api.browser import Browser
 from tests.api.test_section_lists import row
 from tests.api.writing import writer as writer
@@ -86,13 +83,7 @@ def test_two_imports_through_different_interfaces_never_book_a_row_twice(writer,
 def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, monkeypatch, tmp_path):
     config = api.cluster.config
     writer.request("first")  # its token is in the log from now on
-
-    def copy_has_every_event():
-        shutil.copy(config.servers[0].data / DATA_FILE, tmp_path)
-        with open_log_readonly(tmp_path) as log:
-            return RequestHistory.of(committed_batches(log)).seq == writer.last_seq()
-
-    wait_for(copy_has_every_event, "the commit point on disk")  # a server stores it only with its next heartbeat
+    shutil.copy(config.servers[0].data / DATA_FILE, tmp_path)
     stopped_server = replace(config.servers[0], data=tmp_path)
     stale_config = replace(config, servers=(stopped_server, replace(config.servers[1], data=tmp_path / "b")))
     monkeypatch.setattr(process, "spans_machines", lambda _: True)
@@ -100,11 +91,11 @@ def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, mon
         browser = Client(interface.url)
         assert (browser.get("/readyz").status, other.api.call("GET", "/rooms", token=writer.token).status) == (200, 200)
 
-        monkeypatch.setattr(primary_link, "LEVEL_WITHIN_US", 0)
+        monkeypatch.setattr(type(config.timing), "position_wait_s", 2)
         writer.request("second")
+        assert other.api.call("GET", "/rooms", token=writer.token).status == 503
         wait_for(lambda: "behind" in (fetch_status(interface.http)["waits_for"] or ""), "an interface that is behind")
         assert browser.get("/readyz").status == 503
-        assert other.api.call("GET", "/rooms", token=writer.token).status == 503
         assert browser.get("/calendario/any.ics").status == 503
         assert browser.get("/entrar").status == 200
         assert metrics(interface.http)["aulario_web_ready"] == 0

@@ -61,7 +61,6 @@ def open_term(api, term):
     for request in opening:
         reply = Sender(api.cluster.config).send(request, OPERATOR)
         assert reply.receipt is not None, reply
-    api.wait_for_newest_event()
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
+from timeit import repeat
 from typing import Any, Final
 
 import click
@@ -31,6 +32,7 @@ from tests.bench.imports import write_list
 BOOKINGS: Final = 20
 HOLDS: Final = 5
 IMPORTS: Final = 5
+READS: Final = 300
 SETTLE_S: Final = 1
 IDLE_S: Final = 5
 READY_WITHIN_S: Final = 120
@@ -115,6 +117,7 @@ def _measure_round(checkout: Checkout, sections: int) -> dict[str, float]:
             "booking, ms": _median_ms(client, client.book, BOOKINGS),
             "hold, ms": _median_ms(client, client.hold, HOLDS),
             "import of one row, ms": _median_ms(client, client.import_row, IMPORTS),
+            "read, ms": 1_000 * median(repeat(client.newest_request_id, number=1, repeat=READS)),
         }
         time.sleep(SETTLE_S)  # idleness is measured last, so that it includes whatever the calls left running
         before_s = tree_s(pid)

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from tests.links.machines import Machines, commands_in, machines_in, replacement_of
 from tests.links.proxies import SITE, WEB_TABLE, Proxies
-from tests.process.running_cluster import WITHIN_S, wait_for
+from tests.process.running_cluster import wait_for
 from tests.web.client import Client
 
 SERVERS = ("a", "b")
@@ -162,12 +162,8 @@ class Campus:
         """Assert that a survivor's log has exactly the confirmed bookings, each with its room and person."""
         survivor = _survivor_of(lost_machine)
         expected = Counter((program, *details) for program, details in self.confirmed.items())
-        deadline_s = time.monotonic() + WITHIN_S
-        while True:  # a server stores its commit point with the next heartbeat
-            rows = map(json.loads, self.machines.run(survivor, "aulario replay --all -o json").splitlines())
-            replayed = Counter((row["program"], *row["classrooms"], row["person"]) for row in rows)
-            if replayed.total() >= expected.total() or time.monotonic() > deadline_s:
-                break
+        rows = map(json.loads, self.machines.run(survivor, "aulario replay --all -o json").splitlines())
+        replayed = Counter((row["program"], *row["classrooms"], row["person"]) for row in rows)
         assert not expected - replayed, f"lost or changed: {list(expected - replayed)[:5]}"
         assert not replayed - expected, f"doubled or never confirmed: {list(replayed - expected)[:5]}"
 
@@ -212,8 +208,6 @@ class Campus:
         coordinator.sign_in(f"{SITE}/entrar#{console.text('.new-link .code')}")
         self._cookies = coordinator.cookies
         self.book_with_form()
-        # Commands read up to the stored commit point, which follows the reply by up to a heartbeat.
-        wait_for(lambda: "Seminar 0" in run("a", "aulario log tail"), "the booking in the log")
         self._feed = re.search(r"/calendario/\S+", run("a", "aulario web calendar new --program 'Seminar 0'"))[0]
 
     def _has_requests(self, faculty_id: int) -> bool:

@@ -43,8 +43,8 @@ def programs_on(machines, machine):
     return {row["program"] for row in machines.allocations(machine)}
 
 
-def wait_for_programs(machines, machine, programs):
-    wait_for(lambda: set(programs) <= programs_on(machines, machine), f"the bookings in the log of {machine}")
+def assert_has_programs(machines, machine, programs):
+    assert set(programs) <= programs_on(machines, machine)
 
 
 def replace_witness_in_an_outage(machines):
@@ -68,7 +68,6 @@ class Grants:
         self._machines = machines
         machines.run("a", f"aulario term dates {machines.config().term} 2040-02-06 2040-02-28")
         book(machines, "a", "Algebra")
-        wait_for_programs(machines, "a", ["Algebra"])
         self.token = machines.run("a", "aulario web token new sis --as operator:local --as 'program:1/*'").strip()
         self.feed = re.search(r"/calendario/\S+", machines.run("a", "aulario web calendar new --program Algebra"))[0]
         console, self.visitor = Client(SITE), Client(SITE)
@@ -150,7 +149,7 @@ def test_every_machine_is_replaced_in_turn_and_nothing_is_lost(machines):
     book(machines, "b", "Algebra", "Sa 8-10")
     for name in ("a", "b"):
         grants.wait_until_accepted(name)
-        wait_for_programs(machines, name, confirmed)
+        assert_has_programs(machines, name, confirmed)
     assert len({row["program_id"] for row in machines.allocations("a") if row["program"] == "Algebra"}) == 1
     machines.run("a", "aulario status --wait")
     machines.run("a", "aulario audit check")
@@ -198,7 +197,7 @@ def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(m
     assert_no_primary_for_a_while()
     machines.run("b", "aulario up")
     machines.wait_until_ready()
-    wait_for_programs(machines, "a", ["Algebra"])
+    assert_has_programs(machines, "a", ["Algebra"])
 
     # Only a has the next booking. An empty witness must not let b, which lacks it, take over.
     machines.stop("b")
@@ -214,7 +213,7 @@ def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(m
 
     machines.destroy("witness")
     replace_witness_in_an_outage(machines)
-    wait_for_programs(machines, "b", ["Algebra", "Biology"])
+    assert_has_programs(machines, "b", ["Algebra", "Biology"])
 
 
 def test_a_running_witness_is_replaced_and_its_bundle_works_only_once(machines):
@@ -244,7 +243,7 @@ def test_a_running_witness_is_replaced_and_its_bundle_works_only_once(machines):
     wait_until_disconnected(machines, "witness")
     machines.follow(REPLACE_WITNESS)
     machines.wait_until_ready()
-    wait_for_programs(machines, "b", ["Algebra", "Biology"])
+    assert_has_programs(machines, "b", ["Algebra", "Biology"])
 
 
 def test_all_machines_are_restored_from_a_backup(machines):
@@ -254,7 +253,7 @@ def test_all_machines_are_restored_from_a_backup(machines):
     nightly_backup = "aulario backup " + re.search(r"ExecStart=.* backup (.*)", unit)[1]
     book(machines, "a", "Algebra")
     book(machines, "b", "Biology")
-    wait_for_programs(machines, "a", ["Algebra", "Biology"])
+    assert_has_programs(machines, "a", ["Algebra", "Biology"])
     allocations = machines.allocations("a")
     machines.run("a", nightly_backup)
 
@@ -262,11 +261,11 @@ def test_all_machines_are_restored_from_a_backup(machines):
     shutil.copytree(lost_homes[0] / "cluster-backup", machines.home("a") / "cluster-backup")
     machines.follow(commands_in("backup.md", "Restore to several machines"))
 
-    wait_for(lambda: machines.allocations("b") == allocations, "the allocations on b")
+    assert machines.allocations("b") == allocations
     registry = json.loads((machines.home("witness") / "cluster/faculty-1/programs.json").read_bytes())
     assert {row["program"]: row["program_id"] for row in allocations}.items() <= registry["programs"].items()
     book(machines, "b", "Algebra", "Tu 8-10")
-    wait_for(lambda: len(machines.allocations("a")) == 3, "the new booking on a")
+    assert len(machines.allocations("a")) == 3
     assert {row["program_id"] for row in machines.allocations("a")} == {row["program_id"] for row in allocations}
     machines.run("a", nightly_backup)
     assert len(machines.run("a", "aulario allocations cluster-backup -o json").splitlines()) == 3
@@ -284,13 +283,13 @@ def test_three_servers_start_in_any_order(machines):
     machines.follow(commands_in("install.md", "Three servers"))
     start_with_bundles(machines, ["witness", "c", "b", "a"])
     book(machines, "a", "Algebra")
-    wait_for_programs(machines, "c", ["Algebra"])
+    assert_has_programs(machines, "c", ["Algebra"])
 
 
 def test_a_proposal_is_reviewed_on_a_machine_without_the_facultys_key(machines):
     machines.install()
     book(machines, "a", "Algebra")
-    wait_for_programs(machines, "a", ["Algebra"])
+    assert_has_programs(machines, "a", ["Algebra"])
     keyboard, terminal = os.openpty()
     try:
         os.write(keyboard, b"y\n")
@@ -299,7 +298,7 @@ def test_a_proposal_is_reviewed_on_a_machine_without_the_facultys_key(machines):
         os.close(keyboard)
         os.close(terminal)
     assert result.returncode == 0, result.stdout + result.stderr
-    wait_for(lambda: len(machines.allocations("a")) == 2, "the reviewed booking")
+    assert len(machines.allocations("a")) == 2
 
 
 def test_two_machines_are_restored_from_the_survivor(machines):
@@ -314,7 +313,7 @@ def test_two_machines_are_restored_from_the_survivor(machines):
     machines.run("a", "mv cluster cluster.old")
     machines.run("a", "aulario restore cluster-backup --dir restored")
     start_with_bundles(machines, ["a", "b"], "restored")
-    wait_for_programs(machines, "b", ["Algebra"])
+    assert_has_programs(machines, "b", ["Algebra"])
 
 
 @pytest.mark.skipif(not NATS_SERVER.exists(), reason="needs nats-server: make setup")
@@ -337,7 +336,7 @@ def test_the_machine_with_the_faculties_of_a_nats_cluster_is_replaced(machines):
         machines.follow([command for command in REPLACE_B if "b.keys" not in command.text])
         machines.run("a", "aulario status --wait")
         book(machines, "a", "Biology")
-        wait_for_programs(machines, "b", ["Algebra", "Biology"])
+        wait_for(lambda: {"Algebra", "Biology"} <= programs_on(machines, "b"), "both bookings; NATS has no position")
     finally:
         nats.kill()
         nats.wait()
@@ -362,4 +361,4 @@ def test_a_pair_grows_to_three_servers(machines):
         machines.run(name, "aulario up")
     machines.run(*start)
     machines.run("a", "aulario status --wait")
-    wait_for_programs(machines, "c", ["Algebra"])
+    assert_has_programs(machines, "c", ["Algebra"])

@@ -208,8 +208,6 @@ def test_tokens_sessions_and_feeds_survive_an_upgrade_and_the_loss_of_their_mach
         cluster.destroy("a")
         users.wait_for_service("after the loss of the first machine")
 
-    # A server stores its commit point only with the next heartbeat, and commands read no further.
-    wait_for(lambda: len(machines.allocations("b")) >= len(users.booked), "the last booking in the listing")
     assert sorted(row["transaction_id"] for row in machines.allocations("b")) == sorted(users.booked)
     assert users.booked[-1] in machines.run("b", "aulario replay --person portal -o json")
 

@@ -42,7 +42,7 @@ from tests.observability.queries import (
     unexplained_label_values,
 )
 from tests.process.running_cluster import aulario, cluster, metrics, wait_for
-from tests.process.verdict import export, wait_at_rest
+from tests.process.verdict import export
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
@@ -63,7 +63,6 @@ def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
     with cluster(tmp_path / "c", *OPTIONS, pages=True) as running:
         url = running.ready["prometheus"]["url"]
         replies = send_requests(running)  # at once after the ready line
-        wait_at_rest(running)  # the export ends at the stored commit point, which is written later
         killed = running.active()
         await_scrapes_and_rules(url)
         check_allocation_panels(url, replies)

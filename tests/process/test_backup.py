@@ -55,7 +55,6 @@ def backed_up(running: RunningCluster, tmp_path_factory: pytest.TempPathFactory)
     target = tmp_path_factory.mktemp("b") / "target"
     for program in ("Biología", "Física"):
         ask(running, program)
-        wait_for(lambda name=program: name in str(allocations(running.directory)), "readers know that it has committed")
         result = run_documented(BACKUP, {"/backups/aulario": target, "cluster": running.directory})
         assert normalized(result.stdout.replace(str(target), "/backups/aulario")) == normalized(BACKUP.output)
     backed_up_allocations = allocations(running.directory)
@@ -118,7 +117,7 @@ def test_backup_reports_events_that_only_a_server_on_another_machine_has(tmp_pat
 
     result = aulario("backup", target, "--dir", machine)
     assert result.returncode == 0
-    assert "warning: server b is not responding, and no primary responded" in result.stderr
+    assert "warning: no primary responded" in result.stderr
 
     assert aulario("backup", target, "--dir", running.directory).returncode == 0
     result = aulario("backup", target, "--dir", machine)

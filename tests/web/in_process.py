@@ -25,6 +25,7 @@ import structlog
 
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import BOTH, ClusterConfig
+from nodes.config.cluster.model import TimingConfig
 from nodes.config.today import NOW_VARIABLE
 from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.keys.key_management import create_missing_keys
@@ -218,6 +219,7 @@ def _patient_pages() -> Iterator[None]:
         # A page normally waits only a few seconds for the result of a write, so load could change what it shows.
         patch.setattr(rooms_app, "CommandSender", partial(rooms_app.CommandSender, wait_s=WITHIN_S / 2))
         patch.setattr(log_follower, "READ_WITHIN_S", WITHIN_S / 2)
+        patch.setattr(TimingConfig, "position_wait_s", WITHIN_S / 2)
         yield
 
 

@@ -91,11 +91,9 @@ class Site:
         assert process.poll() is None, self.cluster.directory.with_suffix(".web.stderr").read_text()
 
     def run(self, *arguments: object, code: int = 0) -> str:
-        """Run a command and return its output, once the web server has read its events."""
+        """Run a command and return its output."""
         process = aulario(*arguments, "--dir", self.cluster.directory)
         assert process.returncode == code, process.stderr
-        seq = self.cluster.active()["commit"]
-        wait_for(lambda: (fetch_status(self.url) or {}).get("read", {}).get("rooms", 0) >= seq, "the news on the pages")
         return process.stdout
 
     def rows(self, *arguments: object, code: int = 0) -> list[Any]:

@@ -128,7 +128,10 @@ def test_start_page_leads_to_the_form_that_dismisses_a_denied_request(browse, ch
 
 def test_visitor_goes_from_the_day_to_a_courses_week(browse, check_look):
     page = browse(f"/horario?fecha={DAY}", signed_in=False)
-    wait_for(lambda: page.reload() and not page.count(".note.warning"), "a timetable that is up to date")
+    wait_for(
+        lambda: page.reload() and not page.count(".note.warning") and page.links("Botany"),
+        "a timetable that is up to date",
+    )
     check_look(page, "public-day")
     page.click(page.links("Botany")[0])
     assert page.text("h1") == "Botany"

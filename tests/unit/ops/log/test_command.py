@@ -261,7 +261,7 @@ def test_unused_local_directory_of_a_remote_server_is_not_treated_as_its_log(his
     message = "server b never ran here: its log is on 192.0.2.7"
     for arguments in (("--dir", history), (history / "server-a", history / "server-b")):
         audit = aulario("audit", "check", *arguments)
-        assert (audit.returncode, audit.stderr) == (0, "")
+        assert (audit.returncode, "may be outdated" in audit.stderr) == (0, "--dir" in arguments)
         lines = audit.stdout.splitlines()
         assert (lines[1], lines[-1]) == (message, "the logs could not be compared")
     (findings,) = json_lines(aulario("audit", "check", "--dir", history, "-o", "json").stdout)
@@ -269,7 +269,7 @@ def test_unused_local_directory_of_a_remote_server_is_not_treated_as_its_log(his
     single_audit = aulario("audit", "check", history / "server-b")
     assert (single_audit.returncode, single_audit.stdout, single_audit.stderr) == (3, "", f"Error: {message}\n")
     allocations = aulario("allocations", "--dir", history)
-    assert (allocations.returncode, "the log of server b, which is not here, may go further" in allocations.stderr) == (
+    assert (allocations.returncode, "the log on this machine may be outdated" in allocations.stderr) == (
         0,
         True,
     )

@@ -41,7 +41,7 @@ def test_events_that_every_server_stored_count_before_the_commit_point_is_record
 def test_missing_log_of_another_server_is_reported(history):
     assert aulario("log", "tail", "--dir", history).stderr == ""
     shutil.rmtree(history / "server-a")
-    assert "the log of server a, which is not here" in aulario("log", "tail", "--dir", history).stderr
+    assert "the log on this machine may be outdated" in aulario("log", "tail", "--dir", history).stderr
 
 
 def test_show_accepts_a_data_directory_that_is_named_like_a_number(history):

@@ -216,11 +216,9 @@ def test_note_names_the_log_that_was_read_and_its_last_seq(cluster_copy: Path) -
     assert (directory, suffix) == (str(cluster_copy / "server-b"), "; a server's log on another machine may go further")
     assert behind < newest_seq
     shutil.rmtree(cluster_copy / "server-a")
-    assert note("--dir", cluster_copy) == (
-        str(cluster_copy / "server-b"),
-        behind,
-        "; the log of server a, which is not here, may go further",
-    )
+    warning, source = aulario("allocations", "--dir", cluster_copy).stderr.splitlines(keepends=True)
+    assert warning.startswith("warning: the log on this machine may be outdated")
+    assert note_pattern.fullmatch(source).groups() == (str(cluster_copy / "server-b"), str(behind), "")
 
 
 @pytest.mark.parametrize(
