@@ -108,6 +108,7 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     },
     "es.replication.replica": {
         "Promotion": "PromotionAttempt",
+        "QUICK_PREVOTES_PER_BEACON": "es.replication.witness_pacing:QUICK_PREVOTES_PER_BEACON",
         "Replica.has_engine": "is_engine_responding",
         "Replica.persisted": "on_persisted",
         "Replica.promotion": "last_promotion_attempt",

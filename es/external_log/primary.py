@@ -9,7 +9,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, Refusal
 from es.replication.events import ReadConfirmed
-from es.replication.messages import ENGINE
+from es.replication.messages import ENGINE, NUMBER_END
 from es.replication.primary import PendingRead, PrimaryRole
 
 
@@ -29,7 +29,7 @@ class ExternalLogPrimary(PrimaryRole):
     def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
         """Decide a request and add its events to the open batch, as `PrimaryRole.submit` does.
 
-        There is no lease, and another server may have become primary. A read is therefore answered only after a batch
+        Another server may have become primary, and no backup confirms reads. A read is answered only after a batch
         that was sealed after the request has committed. If the open batch is empty, a ReadConfirmed event is added for
         this purpose.
         """
@@ -57,11 +57,12 @@ class ExternalLogPrimary(PrimaryRole):
         return False
 
     def may_read(self, now_us: int) -> bool:
-        """Return whether reads may be served, which is true once this primary's first batch has committed.
-
-        No lease is needed; see `submit`.
-        """
+        """Return whether reads may be served, which is true once this primary's first batch has committed."""
         return self.opened
+
+    def _confirmed_stamp(self, now_us: int) -> int:
+        """Exempt reads from waiting for a beacon; see `submit`."""
+        return NUMBER_END
 
     def copies_of(self, seq: int) -> int:
         """Return the number of disks known to store event `seq`: this server's and those of the external log."""
@@ -72,8 +73,6 @@ class ExternalLogPrimary(PrimaryRole):
         """Send a heartbeat (`Beacon`), but only once this server's first batch of the epoch has committed."""
         if self.opened:
             super()._emit_beacon(now)
-        else:
-            self._next_beacon_us = now.boot_us + self.node.timing.beacon_us
 
     def _request_in_sync_change(self, now_us: int) -> None:
         """Disable changes to the set of in-sync servers, because commits wait only for the external log."""

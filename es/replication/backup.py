@@ -12,7 +12,7 @@ from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import find_link_error, head_of
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt
-from es.replication.messages import NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
+from es.replication.messages import NO_LEASE_SUFFIX, NUMBER_END, Ack, Batches, Beacon, BeaconAck, Fetch, Frame, Mismatch
 
 FOLLOWED_BATCHES_MAX = 2 * TAIL_BATCHES_MAX
 """The limit on batches that a backup holds in memory until they are both durable and committed.
@@ -31,6 +31,7 @@ class BackupRole:
         level_us: When this node was last caught up with the primary, in µs since boot.
         is_left: Whether the primary has stepped down in a handover (R11).
         is_idle: Whether the primary's last heartbeat showed an idle cluster, so that it may omit the next (R9).
+        disconnected_us: When the primary's connection closed, if it has refused a new one and sent nothing since.
     """
 
     def __init__(self, node: DataNode, now_us: int) -> None:
@@ -38,6 +39,7 @@ class BackupRole:
         self.heard_us = now_us
         self.is_left = False
         self.is_idle = False
+        self.disconnected_us: int | None = None
         self.matched: LogHead | None = None
         self.primary_head_seq = 0
         self.level_us = now_us
@@ -141,6 +143,7 @@ class BackupRole:
             return
         self._beacon_sent_us = beacon.sent_us
         self.heard_us = now_us
+        self.disconnected_us = None
         self.is_idle = node.is_idle_at(beacon)
         node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
         self.primary_head_seq = beacon.head_seq
@@ -331,6 +334,40 @@ class BackupRole:
         if node.has_unapplied_commits:
             self._advance_commit_point(now_us)
         node.save_commit_if_idle(now_us)
+
+    def suspects_primary(self, now_us: int) -> bool:
+        """Return whether this backup has a reason to take over: the primary is gone, or silent for `grace` (R5)."""
+        return self.primary_gone_us is not None or self.primary_silence_us(now_us) >= self.node.timing.grace_us
+
+    @property
+    def primary_gone_us(self) -> int | None:
+        """When the primary's process apparently ended, or None if this backup must wait for `grace` (R5)."""
+        if self.disconnected_us is None or self._may_primary_hold_lease():
+            return None
+        # A restarted backup may have lost acknowledged writes. Waiting gives a live primary time to detect that (R2).
+        if not self._has_received_beacon() or not self._has_matched_commits():
+            return None
+        return self.disconnected_us
+
+    @property
+    def primary_failed_us(self) -> int:
+        """The best estimate of when a suspected primary stopped working, for measuring the failover."""
+        closed_us = self.disconnected_us
+        # If beacons were already missing when the connection closed, the process hung before it ended.
+        if closed_us is None or closed_us - self.heard_us > 3 * self.node.timing.beacon_us:
+            return self.heard_us
+        return closed_us
+
+    def _may_primary_hold_lease(self) -> bool:
+        """Return whether the primary may run an older release, whose reads rely on this backup's waiting (R7)."""
+        register = self.node.register
+        return register is None or not register.author.endswith(NO_LEASE_SUFFIX)
+
+    def _has_received_beacon(self) -> bool:
+        return self._beacon_sent_us > 0
+
+    def _has_matched_commits(self) -> bool:
+        return self.matched is not None and self.matched.seq >= self._primary_commit_seq
 
     def primary_silence_us(self, now_us: int) -> int:
         """Return the time since the primary's last heartbeat (`Beacon`) in this epoch.

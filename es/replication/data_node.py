@@ -17,6 +17,7 @@ from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
 from es.replication.messages import (
+    NO_LEASE_SUFFIX,
     Beacon,
     CompareAndSwap,
     Member,
@@ -96,7 +97,7 @@ class DataNode:
         self.cluster_id = identity.cluster_id
         self.me = Member(identity.node, identity.incarnation)
         """This node's name and the incarnation of its disk."""
-        self.life = f"{self.me.node}.{now.wall_us:x}.{now.boot_us:x}"
+        self.life = f"{self.me.node}.{now.wall_us:x}.{now.boot_us:x}{NO_LEASE_SUFFIX}"
         self.timing = timing
         self.chain = BatchChain(log)
         self.initial_state = begin or partial(Fold, machines)

@@ -23,6 +23,9 @@ from es.safe_msgpack import unpack_single_value
 LIFE_CHARS_MAX = 2 * NAME_CHARS_MAX
 """The maximum length of a process run id, which consists of the node name and the start time on both clocks."""
 
+NO_LEASE_SUFFIX = ".no-lease"
+"""Ends the run id of a server that reads without a lease (R7). Release 0.4.0 would reject a new field for this."""
+
 LAYOUT_CHARS_MAX = 1_024
 """The maximum length of `Fold.layout`, which lists a server's applications and their snapshot format versions."""
 
@@ -82,7 +85,7 @@ class Beacon(NamedTuple):
     """Primary → backup: a periodic heartbeat, sent on its own socket.
 
     It carries the current membership record (`register`) and the end of the primary's log (`head_seq`, `head_hash`),
-    from which a backup can tell whether it has missed any batches.
+    from which a backup can tell whether it has missed any batches. `sent_us` is its stamp, which increases strictly.
     """
 
     register: Register
@@ -104,7 +107,7 @@ class Ack(NamedTuple):
 
 
 class BeaconAck(NamedTuple):
-    """Backup → primary: acknowledges the heartbeat (`Beacon`) sent at `sent_us`, renewing the read lease (R7).
+    """Backup → primary: acknowledges the heartbeat (`Beacon`) stamped `sent_us`, confirming earlier reads (R7).
 
     `sent_us` is on the primary's clock. The backup has fsynced the log up to `durable_seq` and applied it up to
     `applied_seq`.

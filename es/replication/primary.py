@@ -1,6 +1,6 @@
 """The primary role: batching, commits, replies, heartbeats, the in-sync set and handover.
 
-It implements rules R1, R3, R4, R6b, R7 and R11-R13.
+It implements rules R1, R3, R4, R6b, R7 and R11-R13. Beacons are paced in beacons.py, and reads wait in read_queue.py.
 
 A `PrimaryRole` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
 epochs that this node starts in order to shrink or grow the in-sync set (R6b). If another node becomes primary, the
@@ -29,16 +29,17 @@ from es.limits import (
 from es.machine import Refused
 from es.replication import events
 from es.replication.application_runner import ApplicationRunner
+from es.replication.beacons import BeaconSender
 from es.replication.clock_reading import LONG_AGO_US, ClockReading
 from es.replication.commit_point import commit_point, count_copies
 from es.replication.data_node import DataNode
-from es.replication.effects import BUSY, ClientAnswer, EmitBeacon, PublishFrame, Refusal, SendAnswers
+from es.replication.effects import BUSY, ClientAnswer, PublishFrame, Refusal, SendAnswers
 from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent
 from es.replication.log_clock import LogClock
 from es.replication.messages import (
+    NUMBER_END,
     Ack,
     Batches,
-    Beacon,
     BeaconAck,
     Fetch,
     Frame,
@@ -48,6 +49,8 @@ from es.replication.messages import (
     RolledBack,
     sorted_members,
 )
+from es.replication.read_queue import PendingRead as PendingRead
+from es.replication.read_queue import ReadQueue
 
 DISKS_HEARD_MAX = 4
 """The number of disk ids tracked per node and epoch, besides those that commits wait for. The oldest is dropped."""
@@ -72,18 +75,10 @@ class InFlightBatch:
 
 
 @dataclass(slots=True)
-class PendingRead:
-    """A reply to a request that wrote nothing, held until the state that it read (event `needs_seq`) has committed."""
-
-    needs_seq: int
-    answer: ClientAnswer
-
-
-@dataclass(slots=True)
 class PeerProgress:
     """A backup's replication progress in this epoch, as known to the primary.
 
-    `beacon_us` is the send time of the last heartbeat that the backup acknowledged.
+    `beacon_us` is the stamp, and so the send time, of the last beacon that the backup acknowledged.
     """
 
     durable_seq: int = 0
@@ -109,9 +104,9 @@ class PrimaryRole:
         self.open_batch: BatchBuilder | None = None
         self.flights: deque[InFlightBatch] = deque()
         """The sealed batches that have not committed yet, oldest first."""
-        self.reads: deque[PendingRead] = deque()
-        """The answers that wait for an earlier batch to commit."""
-        self._position_reads: deque[PendingRead] = deque()
+        self.reads = ReadQueue()
+        """The answers to requests that wrote nothing."""
+        self.position_reads = ReadQueue()
         """The answers of `read_position`. They have their own queue, so that no batch in flight delays them."""
         self.peers: dict[Member, PeerProgress] = {}
         self._highest_acked_seq: dict[Member, int] = {}
@@ -119,7 +114,7 @@ class PrimaryRole:
         self._departed_members: set[Member] = set()
         self.leaves = False
         self.heir: str | None = None
-        self._successor_search_start_us: int | None = None
+        self._handover_stamp: int | None = None
         self.pending: Member | None = None
         self.opened = False
         self._open_batch_answers: list[ClientAnswer] = []
@@ -129,8 +124,7 @@ class PrimaryRole:
         self._proposal_write_serial = 0
         self._timeouts_start_us = now.boot_us
         self._swap_sent_us = LONG_AGO_US
-        self._next_beacon_us = now.boot_us
-        self._last_beacon: Beacon | None = None
+        self._beacons = BeaconSender(node, now.boot_us)
         self._last_extension_at_us = now.boot_us
         self._last_tick_us = now.boot_us
         self._pending_extension_us = 0
@@ -167,7 +161,8 @@ class PrimaryRole:
             return decision.answer
         else:
             # The decision may have read uncommitted events, so its reply waits until they commit (R1).
-            self.reads.append(PendingRead(batch.last_seq, ClientAnswer(waiter, decision.answer, decision.seq)))
+            answer = ClientAnswer(waiter, decision.answer, decision.seq)
+            self.reads.append(PendingRead(batch.last_seq, answer, self._beacons.stamp))
         self._unanswered_count += 1
         return None
 
@@ -177,9 +172,8 @@ class PrimaryRole:
             return BUSY
         # A new primary's commit point may lack events that its predecessor confirmed. Its first batch follows them.
         seq = self.node.commit_seq if self.opened else self._first_batch_end_seq
-        self._position_reads.append(PendingRead(seq, ClientAnswer(waiter, None, seq)))
+        self.position_reads.append(PendingRead(seq, ClientAnswer(waiter, None, seq), self._beacons.stamp))
         self._unanswered_count += 1
-        self._answer_waiting_reads(now.boot_us)
         return None
 
     def is_cut_off(self, now_us: int) -> bool:
@@ -240,17 +234,17 @@ class PrimaryRole:
     # -- batches
 
     def flush(self, now: ClockReading) -> None:
-        """Close the batch that is collecting requests, and send it to the disk and the backups.
+        """Serve the waiting reads, and send the batch that is collecting requests to the disk and the backups.
 
         The batch stays open while a disk write is in progress or too many batches are uncommitted. Requests that arrive
         in the meantime join it and share one write (group commit).
         """
+        self._serve_reads(now)
         batch = self.open_batch
         if batch is None:
             return
         if not batch.entries:  # opened only for reads or refusals, so there is nothing to write
             self.open_batch = None
-            self._answer_waiting_reads(now.boot_us)
         elif not self.node.is_writing and len(self.flights) < PIPELINED_BATCHES:
             self._seal_batch(now)
 
@@ -269,7 +263,7 @@ class PrimaryRole:
         """Handle a completed disk write: commit the batches that are now replicated, and start writing the next one."""
         self._advance_commit_point(now)
 
-    # -- committing
+    # -- committing (R1)
 
     @property
     def required_members(self) -> set[Member]:
@@ -304,7 +298,7 @@ class PrimaryRole:
 
         Nothing commits until this node has stored the current membership record (`Register`). A witness that loses its
         disk is rebuilt from the servers' copies of that record, and an outdated copy could let a server become primary
-        without the committed events (R10). Replies are released only here and in `_answer_waiting_reads`.
+        without the committed events (R10). Replies are released only here and in `_serve_reads`.
         """
         node = self.node
         acked = self._acked_seqs()
@@ -323,27 +317,49 @@ class PrimaryRole:
             node.chain.evict_committed(commit_seq)
             if not self.opened and commit_seq >= self._first_batch_end_seq:
                 self.opened = True
-        self._answer_waiting_reads(now.boot_us)
         self.flush(now)
         self._seek_successor(now)
 
-    def _answer_waiting_reads(self, now_us: int) -> None:
-        if not (self.reads or self._position_reads) or not self.may_read(now_us):
+    # -- reads (R7)
+
+    def _serve_reads(self, now: ClockReading) -> None:
+        """Answer the reads that are committed and confirmed, and ask the backups to confirm the others."""
+        if not (self.reads or self.position_reads) or not self.opened:
             return
-        answers: list[ClientAnswer] = []
-        for reads in (self.reads, self._position_reads):
-            while reads and reads[0].needs_seq <= self.node.commit_seq:
-                answers.append(reads.popleft().answer)
-        if not answers:
-            return
-        self._unanswered_count -= len(answers)
-        self.node.out.append(SendAnswers(None, self.copies_of(self.node.commit_seq), answers))
+        commit_seq, confirmed_stamp = self.node.commit_seq, self._confirmed_stamp(now.boot_us)
+        answers = self.reads.take_ready(commit_seq, confirmed_stamp)
+        answers += self.position_reads.take_ready(commit_seq, confirmed_stamp)
+        if answers:
+            self._unanswered_count -= len(answers)
+            self.node.out.append(SendAnswers(None, self.copies_of(commit_seq), answers))
+        if self._needs_read_beacon(confirmed_stamp):
+            self._emit_beacon(now)
+            self._beacons.read_stamp = self._beacons.stamp
+
+    def _needs_read_beacon(self, confirmed_stamp: int) -> bool:
+        beacons = self._beacons
+        if confirmed_stamp > beacons.stamp:  # no backup has to confirm reads
+            return False
+        if confirmed_stamp < beacons.read_stamp:  # later reads share the next beacon; periodic ones repair a loss
+            return False
+        return self.reads.has_read_since(beacons.stamp) or self.position_reads.has_read_since(beacons.stamp)
+
+    def _confirmed_stamp(self, now_us: int) -> int:
+        """Return the highest stamp that all required backups have acknowledged, or NUMBER_END if there are none.
+
+        Only these backups could take over, so no other server had become primary when that beacon was sent.
+        """
+        return min(self._acknowledged_stamps(self.required_members), default=NUMBER_END)
+
+    def _acknowledged_stamps(self, members: set[Member]) -> list[int]:
+        backups = members - {self.node.me}
+        return [self.peers[member].beacon_us if member in self.peers else 0 for member in backups]
 
     def may_read(self, now_us: int) -> bool:
-        """Return whether this primary may answer reads without the risk that another server has taken over (R7).
+        """Return whether this primary is serving, and all required backups acknowledged a beacon within `lease`.
 
-        A backup that acknowledges a heartbeat promises not to take over for a short time (a lease). Reads are safe
-        while every backup that commits wait for has an unexpired lease.
+        A read is then likely to be answered promptly. Only `submit` guarantees a current answer, because a backup may
+        take over at any time.
         """
         if not self.opened:
             return False
@@ -354,7 +370,7 @@ class PrimaryRole:
             for member in self.required_members
         )
 
-    # -- messages from backups
+    # -- messages from backups (R2, R8)
 
     def _progress_of(self, member: Member) -> PeerProgress | None:
         """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
@@ -402,9 +418,9 @@ class PrimaryRole:
             self._advance_commit_point(now)
 
     def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
-        """Record a backup's progress and renew the read lease, counted from when the heartbeat was sent (R7)."""
-        # This process cannot have sent that heartbeat, and its time would make the lease last too long.
-        if ack.sent_us > now.boot_us:
+        """Record a backup's progress and the stamp that it acknowledged, which confirms earlier reads (R7)."""
+        # This process has not sent that beacon, whose stamp would confirm reads that have yet to arrive.
+        if ack.sent_us > self._beacons.stamp:
             self.node.count_ignored("acknowledged a beacon of the future")
             return
         peer = self._progress_of(ack.member)
@@ -467,11 +483,11 @@ class PrimaryRole:
     def cancel_handover(self) -> None:
         """Cancel the handover and continue as primary."""
         self.leaves = False
-        self.heir = self._successor_search_start_us = None
+        self.heir = self._handover_stamp = None
 
     @property
     def _is_drained(self) -> bool:
-        return not self.flights and not self.reads and self.open_batch is None
+        return not (self.flights or self.reads or self.position_reads) and self.open_batch is None
 
     def _seek_successor(self, now: ClockReading) -> None:
         """Once a handover has drained all requests, send a heartbeat to find a backup that has the whole log.
@@ -479,15 +495,15 @@ class PrimaryRole:
         Only replies to this or a later heartbeat can select the successor. An older reply is not enough, because the
         backup's disk may have lost data since it was sent.
         """
-        if self.leaves and self._successor_search_start_us is None and self._is_drained:
-            self._successor_search_start_us = now.boot_us
+        if self.leaves and self._handover_stamp is None and self._is_drained:
+            self._handover_stamp = self._beacons.next_stamp(now.boot_us)
             self._emit_beacon(now)
 
     def _consider_successor(self, ack: BeaconAck) -> None:
         head, register = self.node.chain.head, self.node.register
         assert register is not None
         is_caught_up = (ack.durable_seq, ack.hash, ack.applied_seq) == (head.seq, head.hash, head.seq)
-        is_recent = self._successor_search_start_us is not None and ack.sent_us >= self._successor_search_start_us
+        is_recent = self._handover_stamp is not None and ack.sent_us >= self._handover_stamp
         if is_caught_up and is_recent and self._is_drained and ack.member in register.in_sync:
             self.heir = ack.member.node
 
@@ -499,7 +515,7 @@ class PrimaryRole:
         self._departed_members.add(member)
         self._request_in_sync_change(now_us)
 
-    # -- the in-sync set
+    # -- the in-sync set (R3, R4)
 
     def _start_join_if_ready(self, member: Member, now_us: int) -> None:
         """Start adding the backup `member` to the in-sync set, if it is responsive and nearly caught up (R4).
@@ -534,25 +550,25 @@ class PrimaryRole:
         assert node.register is not None
         if now_us - self._swap_sent_us < 2 * node.timing.beacon_us:
             return
-        departed_members = self._replaced_members | self._departed_members
-        late_members = {
-            peer
-            for peer in self.required_members
-            if peer != node.me and (peer in departed_members or self._is_ack_overdue(peer, now_us))
-        }
-        if late_members:
+        if late_members := self._find_late_members(now_us):
             # If only the joining backup is late, the set stays the same, and the new epoch cancels the join (R4).
-            new_in_sync = set(node.register.in_sync) - late_members
-        elif (
-            self.pending is not None
-            and self._is_caught_up(self.pending)
-            and node.is_durable(self._proposal_write_serial)
-        ):
-            new_in_sync = self.required_members
-        else:
-            return
+            self._request_swap(set(node.register.in_sync) - late_members, now_us)
+        elif self._may_grow():
+            self._request_swap(self.required_members, now_us)
+
+    def _find_late_members(self, now_us: int) -> set[Member]:
+        departed_members = self._replaced_members | self._departed_members
+        backups = self.required_members - {self.node.me}
+        return {member for member in backups if member in departed_members or self._is_ack_overdue(member, now_us)}
+
+    def _may_grow(self) -> bool:
+        if self.pending is None:
+            return False
+        return self._is_caught_up(self.pending) and self.node.is_durable(self._proposal_write_serial)
+
+    def _request_swap(self, in_sync: set[Member], now_us: int) -> None:
         self._swap_sent_us = now_us
-        node.request_register_swap(node.me, sorted_members(*new_in_sync, node.me))
+        self.node.request_register_swap(self.node.me, sorted_members(*in_sync, self.node.me))
 
     def _is_ack_overdue(self, member: Member, now_us: int) -> bool:
         """Return whether a heartbeat or a batch has gone unacknowledged for longer than the `shrink` timeout (R3)."""
@@ -590,10 +606,10 @@ class PrimaryRole:
     def _start_epoch(self, now: ClockReading, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
         node = self.node
         assert node.register is not None and self.open_batch is None
-        # Acknowledgements and leases count only in the epoch in which they were given (R1, R7).
+        # Acknowledgements count only in the epoch in which they were given (R1, R7).
         self.peers = {}
         self._replaced_members, self._departed_members = set(), set()
-        self.heir = self._successor_search_start_us = None
+        self.heir = self._handover_stamp = None
         self.pending = None
         self._timeouts_start_us = now.boot_us
         self._schedule_deadline_extension(max(outage_us, self._stall_duration_us(now.boot_us)), now)
@@ -604,6 +620,7 @@ class PrimaryRole:
         if cause in ("shrink", "grow"):
             self._record_kernel_event(batch, InSyncChanged(in_sync))
         self._first_batch_end_seq = batch.last_seq
+        self._beacons.schedule_next(now)
         self._emit_beacon(now)
         self._seal_batch(now)
 
@@ -648,39 +665,25 @@ class PrimaryRole:
         Otherwise a primary with a stalled disk would remove a healthy backup from the in-sync set, and that backup
         could no longer take over (R3).
         """
-        node = self.node
-        assert node.register is not None
-        self._next_beacon_us = now.next_multiple_us(node.timing.beacon_us)
-        if node.is_disk_stalled(now.boot_us):
+        if self.node.is_disk_stalled(now.boot_us):
             self._timeouts_start_us = now.boot_us
-            return
-        head = node.chain.head
-        ts_us = self._log_time_us(now)
-        self._last_beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, ts_us, now.boot_us)
-        node.out.append(EmitBeacon(self._last_beacon))
+        else:
+            self._beacons.send(now.boot_us, self._log_time_us(now))
 
     @property
     def is_idle(self) -> bool:
         """Whether the last beacon showed the backups an idle cluster, and nothing has happened since."""
-        beacon = self._last_beacon
-        return beacon is not None and self._is_drained and not self.leaves and self.node.is_idle_at(beacon)
+        return self._is_drained and not self.leaves and self._beacons.showed_idle_cluster
 
     def skip_beacon_if_idle(self, now: ClockReading) -> None:
         """Omit the beacon that is due, if the cluster is idle. Call this only when sending the witness a heartbeat.
 
         A takeover needs silence at both the backup and the witness, so either message postpones it equally (R9).
         """
-        node, beacon = self.node, self._last_beacon
-        if beacon is None or now.boot_us < self._next_beacon_us or not self.is_idle:
-            return
-        # Never skip two beacons in a row, or one after a pause: the read lease could expire (R7).
-        if now.boot_us - beacon.sent_us > node.timing.beacon_us * 3 // 2:
-            return
-        for member in (self.required_members | self.peers.keys()) - {node.me}:
-            if member not in self.peers or self.peers[member].beacon_us != beacon.sent_us:
-                return
-        self._next_beacon_us = now.next_multiple_us(node.timing.beacon_us)
-        self._timeouts_start_us = now.boot_us  # the backups have nothing to acknowledge (R3)
+        acknowledged_stamps = self._acknowledged_stamps(self.required_members | self.peers.keys())
+        if self.is_idle and self._beacons.may_skip(now.boot_us, acknowledged_stamps):
+            self._beacons.schedule_next(now)
+            self._timeouts_start_us = now.boot_us  # the backups have nothing to acknowledge (R3)
 
     def _is_expiry_due(self, now: ClockReading) -> bool:
         deadline = self._application_runner.next_deadline(now.boot_us)
@@ -696,16 +699,16 @@ class PrimaryRole:
         return is_idle and not self.leaves and not self._stall_duration_us(now_us)
 
     def tick(self, now: ClockReading) -> None:
-        """Run timed work: expiries, heartbeats, in-sync set changes, and reads that were waiting for a lease."""
+        """Run timed work: expiries, beacons and changes of the in-sync set."""
         self._detect_pause(now)
         self._step_clock_if_behind(now)
         if self._is_expiry_due(now):
             self._start_batch(now)
         self.flush(now)
-        if now.boot_us >= self._next_beacon_us:
+        if now.boot_us >= self._beacons.due_us:
+            self._beacons.schedule_next(now)
             self._emit_beacon(now)
         self._request_in_sync_change(now.boot_us)
-        self._answer_waiting_reads(now.boot_us)
         # An idle primary opens no batch, which would otherwise advance log time and store the commit point.
         if not self.flights and self.open_batch is None:
             self.node.advance_log_time(self._log_time_us(now))
@@ -726,5 +729,5 @@ class PrimaryRole:
         """Return when `tick` must next be called, in µs since boot."""
         deadline = self._application_runner.next_deadline(now_us)
         if deadline is None or not self._may_open_timer_batch(now_us):
-            return self._next_beacon_us
-        return min(self._next_beacon_us, max(now_us, self.clock.to_boot_us(deadline)))
+            return self._beacons.due_us
+        return min(self._beacons.due_us, max(now_us, self.clock.to_boot_us(deadline)))

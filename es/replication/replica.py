@@ -8,11 +8,12 @@ surrounding I/O code) carries out:
     effects = replica.flush(now)                                    # after the requests of one loop iteration
     effects = replica.step(message, sender, now)                    # for a message from a peer or the witness
     effects = replica.on_persisted(serial, now)                     # when a write is durable
+    effects = replica.on_peer_gone(peer, now)                       # when a peer's process seems to have ended
     effects = replica.tick(now)                                     # no later than `deadline(now)`
 
 This module dispatches messages and implements leader election: adopting the witness's membership records (`Register`),
 promising an epoch and claiming it (R5, R6). The roles are defined in role_transitions.py, the primary in primary.py and
-the backup in backup.py.
+the backup in backup.py. Heartbeats and pre-votes are paced in witness_pacing.py.
 """
 
 from __future__ import annotations
@@ -54,6 +55,7 @@ from es.replication.messages import (
 from es.replication.primary import PrimaryRole
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.replication.timing import Timing
+from es.replication.witness_pacing import HeartbeatPacer, prevote_interval_us
 
 SECOND_REGISTER: Final = (
     "the witness has another register of epoch {epoch} than this node: the witness was restored from an "
@@ -63,14 +65,12 @@ SECOND_REGISTER: Final = (
 WITNESS_SILENT: Final = "the witness is unreachable, so no server can become primary; restart the witness"
 COPY_MISSING: Final = "requests cannot commit: server {nodes} and the witness are unreachable; restart either of them"
 
-QUICK_PREVOTES_PER_BEACON: Final = 10
-
 
 class PromotionAttempt(NamedTuple):
     """A node's latest attempt to become primary (R5).
 
     `cause` is as in EpochStarted. `began_us` is when the attempt began, in µs since boot, and `silence_us` is how long
-    the previous primary had been silent by then.
+    the previous primary had been gone or silent by then.
     """
 
     cause: str
@@ -102,10 +102,8 @@ class Replica:
         self.started_us, self.started_wall_us = now
         self.failure: Exception | None = None
         """The exception that `submit` raised, if any. The state is then unknown, so the process must stop."""
-        self._next_tick_us = self._next_heartbeat_us = now.boot_us
-        self._heartbeat_sent_us = LONG_AGO_US
-        self._unanswered_heartbeats = 0
-        self._has_queried_witness = False
+        self._next_tick_us = now.boot_us
+        self._heartbeats = HeartbeatPacer(timing, now.boot_us)
         self._was_challenged = False
         self._prevote_sent_us = LONG_AGO_US
         self._claim_sent_us = LONG_AGO_US
@@ -130,6 +128,12 @@ class Replica:
     def last_promotion_attempt(self) -> PromotionAttempt:
         """The latest attempt to become primary, or the process start if there has been none."""
         return PromotionAttempt(self._promotion_cause, self._primary_silence_us, self._promotion_started_us)
+
+    @property
+    def is_primary_gone(self) -> bool:
+        """Whether this is a backup that may take over at once, because of `on_peer_gone`."""
+        backup_role = self.following
+        return backup_role is not None and backup_role.primary_gone_us is not None
 
     @property
     def lag_events(self) -> int:
@@ -188,7 +192,7 @@ class Replica:
             return None
         if node.awaited_witness is not None:
             return "the new witness has not rebuilt its register yet, so no server can become primary"
-        if self._is_witness_silent:
+        if self._heartbeats.is_witness_silent:
             return WITNESS_SILENT
         register = node.register
         if register is None and self._was_challenged:
@@ -208,18 +212,9 @@ class Replica:
         assert node.register is not None
         backups = [member.node for member in node.register.in_sync if member != node.me]
         is_blocked = self.may_send_heartbeats(now) and self.commit_wait_us(now) >= node.timing.grace_us
-        if not (backups and is_blocked and self._is_witness_silent):
+        if not (backups and is_blocked and self._heartbeats.is_witness_silent):
             return None
         return COPY_MISSING.format(nodes=" and ".join(backups))
-
-    @property
-    def _is_witness_silent(self) -> bool:
-        """Whether the witness has left heartbeats unanswered for the failover timeout (`grace`).
-
-        The duration is computed from the number of unanswered heartbeats, not from the clock. Otherwise a pause of this
-        process would be mistaken for a failure of the witness.
-        """
-        return self._unanswered_heartbeats * self.node.timing.heartbeat_us > self.node.timing.grace_us
 
     @property
     def _is_preparing_to_lead(self) -> bool:
@@ -274,8 +269,8 @@ class Replica:
         return primary_role is not None and primary_role.is_cut_off(now.boot_us)
 
     def flush(self, now: ClockReading) -> list[Effect]:
-        """Start writing the submitted requests as one batch, if possible. Call this after each event loop iteration."""
-        if self.leading is not None and self.leading.open_batch is not None:
+        """Start writing the submitted requests as one batch, and serve reads. Call this after each loop iteration."""
+        if self.leading is not None:
             self.leading.flush(now)
         return self._take_effects() if self.node.out else []
 
@@ -293,6 +288,23 @@ class Replica:
         except UnknownEvent as error:
             self._halt_on_error(error)
         return self._take_effects()
+
+    def on_peer_gone(self, peer: str, now: ClockReading, closed_us: int | None = None) -> list[Effect]:
+        """Start a takeover without waiting for `grace`, if server `peer` is the primary (R5).
+
+        Call this when its beacon connection closed (at `closed_us`, by default now) and it has refused a new one. Pass
+        the queued beacons to `step` first. A false signal can cause a needless failover, but no wrong answer.
+        """
+        backup_role = self.following
+        if backup_role is None or backup_role.primary != peer or backup_role.disconnected_us is not None:
+            return []
+        backup_role.disconnected_us = now.boot_us if closed_us is None else closed_us
+        return self.tick(now)
+
+    def on_peer_connected(self, peer: str) -> None:
+        """Cancel `on_peer_gone`, because server `peer` has completed a handshake."""
+        if self.following is not None and self.following.primary == peer:
+            self.following.disconnected_us = None
 
     def leave(self, now: ClockReading, *, ends: bool = False) -> list[Effect]:
         """Start a graceful handover or shutdown.
@@ -343,7 +355,7 @@ class Replica:
         if self.role is Role.HALTED:
             return []
         now_us = now.boot_us
-        self._next_tick_us = now_us + self._tick_interval_us(now_us)
+        self._next_tick_us = now_us + prevote_interval_us(self.node.timing, self.following, now_us)
         self._send_heartbeat_if_due(now)
         try:
             if self._is_preparing_to_lead:
@@ -358,19 +370,6 @@ class Replica:
         except UnknownEvent as error:
             self._halt_on_error(error)
         return self._take_effects()
-
-    def _tick_interval_us(self, now_us: int) -> int:
-        """Return the time between a backup's ticks, and so between its pre-votes.
-
-        The witness may have heard from an idle primary one beacon interval after the backup did (R9), and refuses
-        pre-votes for that much longer. They are repeated quickly meanwhile, so that the failover is not delayed.
-        """
-        timing, backup_role = self.node.timing, self.following
-        if backup_role is not None and backup_role.is_idle:
-            overdue_us = now_us - backup_role.heard_us - timing.grace_us
-            if 0 <= overdue_us < 2 * timing.beacon_us:
-                return timing.beacon_us // QUICK_PREVOTES_PER_BEACON
-        return timing.beacon_us
 
     # -- messages
 
@@ -503,7 +502,7 @@ class Replica:
         if backup_role is None or (node.register is not None and backup_role.primary is None):
             return False
         is_primary_silent = backup_role.primary_silence_us(now.boot_us) >= node.timing.grace_us
-        return (sender == backup_role.primary or is_primary_silent) and self._is_witness_silent
+        return (sender == backup_role.primary or is_primary_silent) and self._heartbeats.is_witness_silent
 
     def _on_rolled_back(self, notice: RolledBack) -> None:
         """Halt if this node's disk has lost events that it acknowledged (R2).
@@ -521,7 +520,7 @@ class Replica:
     def _continue_handover(self, now: ClockReading) -> None:
         """Notify the witness once a successor has the whole log (R11).
 
-        Cancel the handover if it has not completed within the read lease's duration, or if no other member is in sync.
+        Cancel the handover if it has not completed within `lease`, or if no other member is in sync.
         """
         primary_role, node = self.leading, self.node
         if primary_role is None or not primary_role.leaves:
@@ -535,11 +534,7 @@ class Replica:
             node.send_to_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
     def _step_down(self, successor: str, now: ClockReading) -> None:
-        """Stop acting as primary, then notify the successor.
-
-        The successor starts accepting writes as soon as it is notified. If this node were still answering reads then,
-        it could return stale data (R11).
-        """
+        """Stop acting as primary, then notify the successor, which takes over at once (R11)."""
         node = self.node
         self._change_role("handed over the primary role")
         self.leading = None
@@ -580,37 +575,15 @@ class Replica:
             backup_role.is_left = True
             self._try_promotion(now)
 
-    # -- leader election
+    # -- the witness
 
     def _send_heartbeat_if_due(self, now: ClockReading) -> None:
-        """Send the witness a heartbeat if one is due.
-
-        It may be sent slightly early, together with the heartbeat between primary and backup (`Beacon`), so that the
-        process wakes up once for both.
-        """
-        timing = self.node.timing
-        if now.boot_us < self._next_heartbeat_us:
+        if not self._heartbeats.take_due(now.boot_us, self.following) or self._awaits_successor(now):
             return
-        self._next_heartbeat_us = now.boot_us + timing.heartbeat_us - timing.beacon_us // 2
-        self._has_queried_witness = False
-        if self._awaits_successor(now) or self._may_skip_heartbeat(now.boot_us):
-            return
-        if self.leading is not None and not self._unanswered_heartbeats:
+        if self.leading is not None and not self._heartbeats.unanswered_count:
             self.leading.skip_beacon_if_idle(now)
-        self._heartbeat_sent_us = now.boot_us
-        self._unanswered_heartbeats += 1
+        self._heartbeats.on_sent(now.boot_us)
         self._send_heartbeat(now)
-
-    def _may_skip_heartbeat(self, now_us: int) -> bool:
-        """Return whether this is a backup in an idle cluster that has just heard from the primary and the witness.
-
-        It still sends a heartbeat within every `grace`, because a claim must quote a recent reply of the witness (R16).
-        """
-        backup_role = self.following
-        if backup_role is None or not backup_role.is_idle or self._unanswered_heartbeats:
-            return False
-        is_beacon_fresh = now_us - backup_role.heard_us < self.node.timing.beacon_us
-        return is_beacon_fresh and now_us - self._heartbeat_sent_us < self.node.timing.grace_us * 3 // 4
 
     def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
@@ -619,8 +592,7 @@ class Replica:
 
     def _on_epoch_hint(self, epoch: int, now: ClockReading) -> None:
         """Query the witness at once when a peer reports a newer epoch, at most once per heartbeat interval (R15)."""
-        if epoch > self.node.epoch and not self._has_queried_witness:
-            self._has_queried_witness = True
+        if epoch > self.node.epoch and self._heartbeats.take_extra():
             self._send_heartbeat(now)
 
     def _on_challenge(self, challenge: Challenge) -> None:
@@ -632,7 +604,7 @@ class Replica:
         if node.register is not None:
             node.count_ignored("stale epoch")
             return
-        self._unanswered_heartbeats = 0
+        self._heartbeats.on_reply()
         self._was_challenged = True
         head = node.chain.head
         node.send_to_witness(Unregistered(node.cluster_id, node.me, challenge.nonce, head.seq, head.epoch))
@@ -658,7 +630,7 @@ class Replica:
         if current_register is not None and register.epoch == current_register.epoch and register != current_register:
             self._halt("REGISTER_CONTRADICTED", SECOND_REGISTER.format(epoch=register.epoch))
             return
-        self._unanswered_heartbeats = 0
+        self._heartbeats.on_reply()
         node.witness_said_us = registered.said_us
         self._on_register(register, now)
         # A handover waits for a reply from the witness, without which the successor could not take over (R11).
@@ -666,6 +638,8 @@ class Replica:
             self._step_down(self.leading.heir, now)
         if is_first:  # a restarted primary has waited only for this reply, and need not wait for the next tick
             self._try_promotion(now)
+
+    # -- adopting, promising and claiming an epoch (R5, R6)
 
     def _on_register(self, register: Register, now: ClockReading) -> None:
         """Adopt the membership record `register` if it is newer, and become primary or backup accordingly."""
@@ -707,11 +681,11 @@ class Replica:
         elif self.role is Role.FOLLOWING and register.primary == node.me:
             self._promotion_cause, self._primary_silence_us, self._promotion_started_us = "start", 0, now_us
             self._start_primary_claim("restarted as the registered primary", now)
-        elif self.role is Role.FOLLOWING and backup_role.primary_silence_us(now_us) >= node.timing.grace_us:
+        elif self.role is Role.FOLLOWING and backup_role.suspects_primary(now_us):
             self._send_prevote(now_us)
 
     def _send_prevote(self, now_us: int) -> None:
-        if now_us - self._prevote_sent_us >= self._tick_interval_us(now_us):
+        if now_us - self._prevote_sent_us >= prevote_interval_us(self.node.timing, self.following, now_us):
             self._prevote_sent_us = now_us
             self.node.send_to_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
@@ -721,12 +695,17 @@ class Replica:
         if self.role is not Role.FOLLOWING or backup_role is None or not is_for_this_claim:
             node.count_ignored("grant not asked for")
             return
-        silent_us = backup_role.primary_silence_us(now.boot_us)
-        if silent_us < node.timing.grace_us:  # acknowledging that heartbeat renewed the primary's read lease (R7)
+        if not backup_role.suspects_primary(now.boot_us):
             node.count_ignored("grant after the primary spoke")
             return
         self._promotion_cause = "switchover" if backup_role.is_left else "failover"
-        self._primary_silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
+        self._primary_silence_us = now.boot_us - backup_role.primary_failed_us
+        self._promotion_started_us = now.boot_us
+        self._promise_next_epoch(now)
+
+    def _promise_next_epoch(self, now: ClockReading) -> None:
+        """Stop acknowledging the primary's batches and beacons. The claim follows once the promise is durable."""
+        node = self.node
         if node.promised > node.epoch:  # promised before a restart, so the promise is already durable (R6)
             self._start_primary_claim("prevote granted for an epoch already promised", now)
             return
@@ -778,4 +757,21 @@ class Replica:
             if type(effect) is Halt and self.role is not Role.HALTED:
                 self.role = TRANSITIONS[self.role, "fatal error"]
                 self.leading = self.following = None
+        self._assert_invariants()
         return effects
+
+    def _assert_invariants(self) -> None:
+        """Check the role, the promise and the commit point before any effect of an input leaves this node."""
+        node, role = self.node, self.role
+        if role is Role.HALTED:
+            return
+        if role is Role.LEADING or role is Role.OPENING:
+            assert self.following is None, "a primary must not follow another server"
+            assert node.register is not None and node.register.author == node.life, "this run must own its epoch (R6)"
+            assert role is Role.OPENING or self.leading is not None, "a serving primary must have a primary's state"
+        else:
+            assert self.leading is None and self.following is not None, "a backup must have only a backup's state"
+            is_taking_over = role is not Role.FOLLOWING and self.following.primary is not None
+            assert not is_taking_over or node.promised > node.epoch, "a takeover must begin with a promise (R5)"
+        assert node.promised >= node.epoch, "the promise must not be below the epoch (I3)"
+        assert node.commit_seq <= node.chain.head.seq, "the log must contain every committed event (I4)"

@@ -1,4 +1,7 @@
-"""The protocol's timeouts and intervals, and their constraints. Only the read lease (R7) affects safety."""
+"""The protocol's timeouts and intervals, and their constraints.
+
+None affects safety, unless the primary runs release 0.4.0 or earlier and therefore reads under a lease (R7).
+"""
 
 from __future__ import annotations
 

@@ -100,6 +100,7 @@ class Witness:
         self.timing = timing
         self.started_us = now_us
         self.heard_us: dict[Member, int] = {}
+        self._disconnected_nodes: set[str] = set()
         self.ignored: Counter[str] = Counter()
         self.changes = 0
 
@@ -126,6 +127,14 @@ class Witness:
             self.heard_us[message.member] = now_us - self.timing.grace_us  # silent until its next message (R11)
         assert self.register is not None
         return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
+
+    def on_connection_closed(self, node: str) -> None:
+        """Treat server `node` as silent until its next message, because it closed its connection (R5).
+
+        Call this after `step` has handled all messages that arrived on that connection.
+        """
+        if node in self.names:
+            self._disconnected_nodes.add(node)
 
     def _step_without_register(self, message: Message, now_us: int) -> list[WitnessEffect]:
         """Challenge the servers, and create the first register once all have answered (R18)."""
@@ -174,63 +183,55 @@ class Witness:
     def _record_contact(self, member: Member, now_us: int) -> None:
         """Record when `member` was last seen. Only current cluster members are tracked, which bounds the table."""
         assert self.register is not None
+        self._disconnected_nodes.discard(member.node)
         current_members = {self.register.primary, *self.register.in_sync}
         self.heard_us = {peer: at_us for peer, at_us in self.heard_us.items() if peer in current_members}
         if member in current_members:
             self.heard_us[member] = now_us
 
     def _on_prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
-        """Permit a takeover if the sender is an in-sync backup and the primary has been silent for `grace_us` (R5)."""
-        refusal: WitnessWhy | None = (
-            "prevote for another epoch"
-            if prevote.epoch != register.epoch
-            else "prevote of a node not in sync"
-            if prevote.member not in register.in_sync
-            else "prevote of the primary"
-            if prevote.member == register.primary
-            else "prevote while the primary lives"
-            if self._is_alive(register.primary, now_us)
-            else None
-        )
-        if refusal is not None:
-            return self._ignore(refusal)
+        """Permit a takeover if the sender is an in-sync backup and the primary is silent or disconnected (R5)."""
+        if prevote.epoch != register.epoch:
+            return self._ignore("prevote for another epoch")
+        if prevote.member not in register.in_sync:
+            return self._ignore("prevote of a node not in sync")
+        if prevote.member == register.primary:
+            return self._ignore("prevote of the primary")
+        if self._is_alive(register.primary, now_us):
+            return self._ignore("prevote while the primary lives")
         return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
 
     def _is_alive(self, primary: Member, now_us: int) -> bool:
-        """Return whether the primary has been heard from within the failover timeout.
+        """Return whether the primary is connected, and has been heard from within the failover timeout.
 
         A witness that has just started has not heard from anyone, so it measures the timeout from its own start.
         """
+        if primary.node in self._disconnected_nodes and now_us - self.started_us >= self.timing.grace_us:
+            return False
         heard_us = max(self.started_us, self.heard_us.get(primary, self.started_us))
         return now_us - heard_us < self.timing.grace_us
 
     def _compare_and_swap(self, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
         """Replace the membership record (`Register`) and increment its epoch, if the request is valid.
 
-        The sender must be in sync and must name itself as primary. A backup may take over only if the witness has not
-        heard from the current primary for the failover timeout (R5). A request older than that timeout is rejected,
-        because its sender may have lost its disk in the meantime (R16).
+        The sender must be in sync and must name itself as primary. A backup may take over only if the primary is
+        silent or disconnected (R5). A request older than the failover timeout is rejected, because its sender may have
+        lost its disk in the meantime (R16).
         """
-        is_takeover = swap.member != register.primary
-        refusal: WitnessWhy | None = (
-            "swap of another epoch"
-            if swap.epoch != register.epoch
-            else "swap of a node not in sync"
-            if swap.member not in register.in_sync
-            else "swap for another primary"
-            if swap.primary != swap.member
-            else "swap without its primary in sync"
-            if swap.primary not in swap.in_sync
-            else "swap that counts in a stranger"
-            if not {peer.node for peer in swap.in_sync} <= self.names
-            else "swap that waited"
-            if not 0 <= now_us - swap.said_us < self.timing.grace_us
-            else "swap while the primary lives"
-            if is_takeover and self._is_alive(register.primary, now_us)
-            else None
-        )
-        if refusal is not None:
-            return self._ignore(refusal)
+        if swap.epoch != register.epoch:
+            return self._ignore("swap of another epoch")
+        if swap.member not in register.in_sync:
+            return self._ignore("swap of a node not in sync")
+        if swap.primary != swap.member:
+            return self._ignore("swap for another primary")
+        if swap.primary not in swap.in_sync:
+            return self._ignore("swap without its primary in sync")
+        if any(member.node not in self.names for member in swap.in_sync):
+            return self._ignore("swap that counts in a stranger")
+        if not 0 <= now_us - swap.said_us < self.timing.grace_us:
+            return self._ignore("swap that waited")
+        if swap.member != register.primary and self._is_alive(register.primary, now_us):
+            return self._ignore("swap while the primary lives")
         self.register = Register(
             register.cluster_id,
             register.epoch + 1,

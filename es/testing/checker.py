@@ -127,11 +127,16 @@ class InvariantChecker:
                 "I5", f"{node} reported {copies} copies; {needed} are required and {holders} exist"
             )
 
-    def on_read(self, node: str, commit_seq: int) -> None:
-        """Check that a read is not served from a state older than an acknowledged write (I6)."""
-        if commit_seq < self.acknowledged_seq:
+    def on_read(self, node: str, commit_seq: int, acknowledged_seq: int | None = None) -> None:
+        """Check that a read includes `acknowledged_seq`, the last write acknowledged before it arrived (I6).
+
+        By default, the read is taken to have arrived now.
+        """
+        if acknowledged_seq is None:
+            acknowledged_seq = self.acknowledged_seq
+        if commit_seq < acknowledged_seq:
             raise InvariantViolation(
-                "I6", f"{node} served a read at seq {commit_seq} after seq {self.acknowledged_seq} was acknowledged"
+                "I6", f"{node} served a read at seq {commit_seq} after seq {acknowledged_seq} was acknowledged"
             )
 
     def on_process_end(self, node: str, replica: Replica) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 from es.log.base import EventLog
 from es.log.snapshot import SnapshotUnusable, restore_copy
@@ -17,6 +17,7 @@ from es.replication.data_node import PROMISED
 from es.replication.effects import (
     WITNESS,
     ApplicationFailed,
+    ClientAnswer,
     Committed,
     Effect,
     EmitBeacon,
@@ -46,6 +47,7 @@ from es.replication.witness import SaveRegister, Witness, WitnessEffect
 from es.testing.checker import InvariantChecker, InvariantViolation, RegisterRebuildChecker
 from es.testing.disk import CorruptibleLog, SimulatedDisk
 from es.testing.fault_profile import FaultProfile
+from es.testing.lease_replica import LeaseReplica
 from es.testing.world import SimulatedWorld, random_between
 
 CLUSTER_ID = "simulated"
@@ -55,6 +57,9 @@ RESTORE_EVENTS = 24
 """Each node restores a snapshot of its state after this many events, or after an eighth of a longer log."""
 
 PEER = {"a": "b", "b": "a"}
+
+READER: Final = "reader"
+"""The waiter id of reads issued by the simulator itself."""
 
 
 class Workload(Protocol):
@@ -146,6 +151,10 @@ class SimulatedCluster(SimulatedWorld):
         self.machines = machines
         self.load = load
         self.checker = InvariantChecker()
+        self.lease_servers = set(faults.lease_servers)
+        """The servers that behave like release 0.4.0 from their next start."""
+        self._read_arrivals: dict[int, tuple[ClientAnswer, int]] = {}
+        """Each waiting read and the last acknowledged event on its arrival, by the id of its answer."""
         self.rebuilding = RegisterRebuildChecker()
         self.on_answers: Callable[[SimulatedNode, SendAnswers], None] = self._send_answers
         self.on_committed: Callable[[SimulatedNode, Committed], None] = lambda _node, _committed: None
@@ -288,7 +297,8 @@ class SimulatedCluster(SimulatedWorld):
         node.flush_planned = False
         node.promised = -1
         node.disk.free_us = self.now_us
-        node.replica = Replica(node.log, self.machines(), self.timing, self.clock(node.name))
+        replica_class = LeaseReplica if node.name in self.lease_servers else Replica
+        node.replica = replica_class(node.log, self.machines(), self.timing, self.clock(node.name))
         node.heard = set()
         self._tick_and_reschedule(node, node.lives)
 
@@ -444,8 +454,9 @@ class SimulatedCluster(SimulatedWorld):
         assert replica is not None
         register = replica.node.register
         assert register is not None
+        self._record_read_arrivals()
         if effect.batch is None:
-            self.checker.on_read(node.name, replica.node.commit_seq)
+            self._check_reads(node.name, replica.node.commit_seq, effect.answers)
         else:
             self.rebuilding.on_commit([other.disk for other in self.nodes.values()], effect.batch)
         reported_batch = effect.batch or replica.node.chain.batch_at(replica.node.commit_seq)
@@ -466,6 +477,19 @@ class SimulatedCluster(SimulatedWorld):
             self.checker.on_answer(seq, hash_)
             self.counts["answers"] += 1
         self.on_answers(node, effect)
+
+    def _record_read_arrivals(self) -> None:
+        """Record what the waiting reads must include. Call this before the last acknowledged event changes."""
+        for node in self.nodes.values():
+            if node.replica is not None and node.replica.leading is not None:
+                for read in (*node.replica.leading.reads, *node.replica.leading.position_reads):
+                    self._read_arrivals.setdefault(id(read.answer), (read.answer, self.checker.acknowledged_seq))
+
+    def _check_reads(self, name: str, commit_seq: int, answers: Sequence[ClientAnswer]) -> None:
+        for answer in answers:
+            _, acknowledged_seq = self._read_arrivals.pop(id(answer), (answer, self.checker.acknowledged_seq))
+            position = answer.seq if answer.waiter == READER else None
+            self.checker.on_read(name, commit_seq if position is None else position, acknowledged_seq)
 
     def _send_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         for waiter, answer, seq in effect.answers:

@@ -1,16 +1,19 @@
 """Hand-written schedules for situations that random schedules rarely reach.
 
 In each one, a single protocol rule prevents a failure. The correct protocol passes them all, and the mutant that breaks
-the rule fails. See `es.testing.scripted_scenario` for the script syntax.
+the rule fails. See `es.testing.scripted_scenario` for the script syntax. Schedules that begin with `downgrade` test
+rules that protect the read lease of an older primary during a rolling upgrade.
 """
 
 from __future__ import annotations
 
 from es.testing.replacement_schedules import REPLACEMENT_SCHEDULES
+from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
 
 DIRECTED: dict[str, str] = {
     "late promise": """
 # A backup that has claimed the next epoch no longer renews the current primary's lease (R5, R7).
+> downgrade a
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -147,6 +150,7 @@ DIRECTED: dict[str, str] = {
 """,
     "promise not stored": """
 # A backup remembers its claim on the next epoch across a restart and does not renew the old lease (R5).
+> downgrade a
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -166,6 +170,7 @@ DIRECTED: dict[str, str] = {
 """,
     "no grace after the own start": """
 # A backup that has just started cannot know how long the primary has been silent, so it waits a full grace period (R5).
+> downgrade a
 > run 1020
 > cut a w
 > run 700
@@ -180,6 +185,7 @@ DIRECTED: dict[str, str] = {
 """,
     "grant after the primary spoke": """
 # A grant means that the witness has not heard the primary. It is void if the backup has heard it since (R5).
+> downgrade a
 > run 1000
 > cut a w
 > hold Beacon a -> b
@@ -196,8 +202,8 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "witness grants without silence": """
-# A primary that the witness can hear is not replaced just because its backup cannot. Replacing it would be safe, since
-# its lease has expired, but every link failure would then cause a failover (R5).
+# A primary that the witness can hear is not replaced just because its backup cannot. Replacing it would be safe, but
+# every link failure would then cause a failover (R5).
 > run 1000
 > hold CompareAndSwap a -> w
 > cut a b
@@ -224,7 +230,7 @@ DIRECTED: dict[str, str] = {
 > await a 0
 """,
     "lease from the arrival": """
-# A lease starts when the beacon is sent, however late the acknowledgement arrives (R7).
+# An acknowledgement confirms only the reads before its beacon, however late it arrives (R7).
 > run 1000
 > cut a w
 > hold BeaconAck b -> a
@@ -233,9 +239,9 @@ DIRECTED: dict[str, str] = {
 > run 600
 > credit x 5 at b
 > run 20
-> release BeaconAck
-> run 5
 > total at a
+> run 5
+> release BeaconAck
 > run 20
 """,
     "read without the lease of pending": """
@@ -256,17 +262,19 @@ DIRECTED: dict[str, str] = {
 > run 20
 """,
     "clock read once a turn": """
-# A primary that was frozen during a loop iteration reads the clock again before it processes more input (R7).
+# A backup that was frozen reads the clock again before it handles a beacon, or it would not wait for the lease (R7).
+> downgrade a
 > run 1000
-> stall a 40
-> credit x 1 at a
-> run 20
-> freeze a 3000 requests writer
-> run 1500
-> credit y 5 at b
-> run 20
+> cut a w
+> run 510
+> freeze b 380 beacons
+> run 385
+> cut a b
+> run 190
+> credit x 5 at b
+> run 10
 > total at a
-> run 2000
+> run 20
 """,
     "late acknowledgement of a replaced disk": """
 # An acknowledgement from a replaced disk arrives after the new disk has made contact. It must not count (R1).
@@ -391,6 +399,7 @@ DIRECTED: dict[str, str] = {
 """,
     "reads after handing over": """
 # A primary stops serving reads when it hands over, because its successor does not wait for the lease (R7, R11).
+> downgrade a
 > run 1000
 > hold Leaving a -> b
 > leave a
@@ -406,6 +415,7 @@ DIRECTED: dict[str, str] = {
 """,
     "leaving of an older epoch": """
 # A primary hands over, its successor never takes over, and it leads again. Its old `Leaving` message is void (R11).
+> downgrade a
 > run 1000
 > hold Registered w -> a
 > run 120
@@ -501,6 +511,33 @@ DIRECTED: dict[str, str] = {
 > cut a w
 > run 1500
 """,
+    "stopping backup not required": """
+# A stopping backup remains required until the witness has removed it, because it could restart and take over (R12).
+> run 1000
+> cut a w
+> end b
+> run 600
+> credit x 5 at a
+> run 20
+> crash a
+> restart b
+> run 1000
+""",
+    "witness ignores its rollback": """
+# A witness is restored from a copy in which an outdated server is still in sync. It must stop (R17).
+> run 1000
+> crash b
+> run 1000
+> credit x 5 at a
+> crash w
+> restore w 3
+> restart w
+> run 200
+> crash a
+> restart b
+> run 1000
+""",
+    **TAKEOVER_SCHEDULES,
     **REPLACEMENT_SCHEDULES,
 }
 """Scripts, keyed by the name of the mutant that each one detects."""

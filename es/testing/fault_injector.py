@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 
 from es.replication.effects import WITNESS
 from es.replication.role_transitions import Role
@@ -14,6 +14,9 @@ from es.testing.faulty_cluster import SOURCES, FaultyCluster
 
 SWITCHOVER, ORDERLY_END = LEAVING_KINDS = "switchover", "orderly end"
 """Planned operations, scheduled by the profile's `leave_every_ms` instead of its fault weights."""
+
+GONE = "gone signal"
+"""Scheduled by the profile's `gone_every_ms`, so that it can coincide with any fault."""
 
 PROMOTING = (Role.PROMISING, Role.CLAIMING, Role.OPENING)
 LOOK_EVERY_US = 700
@@ -104,16 +107,18 @@ class FaultInjector:
             "witness pause": self._inject_witness_pause,
             SWITCHOVER: self._inject_switchover,
             ORDERLY_END: self._shut_down_gracefully,
+            GONE: self._signal_primary_gone,
         }
         self._schedule_fault()
-        self._handover_random = random.Random(f"leaving {seed}")
         if profile.leave_every_ms:
-            self._schedule_handover()
+            self._schedule_extra(LEAVING_KINDS, profile.leave_every_ms, random.Random(f"leaving {seed}"))
+        if profile.gone_every_ms:
+            self._schedule_extra((GONE,), profile.gone_every_ms, random.Random(f"gone {seed}"))
 
     @property
     def fault_count(self) -> int:
-        """The number of faults so far: those injected plus those skipped because they are listed in `without`."""
-        return len(self.struck) + self.left_out
+        """The number of faults so far, other than signals: those injected plus those listed in `without`."""
+        return len(self.struck) - self.faults[GONE] + self.left_out
 
     def _schedule_fault(self) -> None:
         mean_ms = self.profile.fault_every_ms * (1 + self.cluster.now_us // CALMING_US)
@@ -124,23 +129,21 @@ class FaultInjector:
             self._schedule_fault()
             self._inject(self._random.choice(self._weighted_kinds), self._random)
 
-    def _schedule_handover(self) -> None:
-        """Schedule the next switchover or shutdown. These are not faults, but may overlap with any fault."""
-        every_ms = self.profile.leave_every_ms
-        self.cluster.call_later(
-            self._handover_random.randint(every_ms // 4, 2 * every_ms) * 1000, self._inject_handover
-        )
+    def _schedule_extra(self, kinds: Sequence[str], every_ms: int, generator: random.Random) -> None:
+        """Schedule the next of a series of operations or signals, which may overlap with any fault."""
+        delay_us = generator.randint(every_ms // 4, 2 * every_ms) * 1000
+        self.cluster.call_later(delay_us, self._inject_extra, kinds, every_ms, generator)
 
-    def _inject_handover(self) -> None:
+    def _inject_extra(self, kinds: Sequence[str], every_ms: int, generator: random.Random) -> None:
         if not self.stopped:
-            self._schedule_handover()
-            self._inject(self._handover_random.choice(LEAVING_KINDS), self._handover_random)
+            self._schedule_extra(kinds, every_ms, generator)
+            self._inject(generator.choice(kinds), generator)
 
     def _inject(self, kind: str, generator: random.Random) -> None:
         self._fault_random = random.Random(generator.getrandbits(64))
         self._fault_number += 1
         if self._fault_number in self.without:
-            self.left_out += 1
+            self.left_out += kind != GONE
             return
         if self.cluster.now_us < self._no_faults_until_us:
             return
@@ -158,6 +161,8 @@ class FaultInjector:
     def _count_fault(self, kind: str, effect_us: int) -> None:
         now_us = self.cluster.now_us
         self.faults[kind] += 1
+        if kind == GONE:
+            return
         self._recent_faults = [
             (earlier_kind, until_us) for earlier_kind, until_us in self._recent_faults if until_us >= now_us
         ]
@@ -299,10 +304,25 @@ class FaultInjector:
         self._handover_until_us = self.cluster.now_us + duration_us
         return duration_us
 
-    # -- leases
+    # -- deposed primaries
+
+    def _signal_primary_gone(self) -> int | None:
+        """Signal the end of the primary's process, even if it runs. Sometimes, only readers still reach it then."""
+        cluster = self.cluster
+        name = cluster.register.primary.node
+        for observer in (WITNESS, PEER[name]):
+            if self._fault_random.random() < 0.9:
+                cluster.signal_gone(name, observer)
+        if self._fault_random.random() < 0.75:
+            return 0
+        isolation_us = self._random_us(cluster.timing.grace_us // 1_000)
+        self._cut_from_witness(name, isolation_us)
+        self._cut_from_peer(name, isolation_us)
+        self._allow_only_readers(name, isolation_us)
+        return isolation_us
 
     def _isolate_primary_with_readers(self) -> int | None:
-        """Isolate the primary from everyone but readers, so that only its lease prevents stale reads (R7).
+        """Isolate the primary from everyone but readers, so that only R7 prevents stale reads.
 
         Either cut it off from the witness and then from the backup, or drop its heartbeats until the backup claims the
         next epoch and then let them through.
@@ -469,6 +489,8 @@ class FaultInjector:
         cluster = self.cluster
         replica = cluster.nodes[name].replica
         if replica is None or replica.following is None or replica.role is not Role.FOLLOWING:
+            return False
+        if replica.following.disconnected_us is not None:
             return False
         silent_us = replica.following.primary_silence_us(cluster.clock(name).boot_us)
         return silent_us < cluster.timing.grace_us // 2 and not cluster.has_swap_in_flight(name)

@@ -48,6 +48,10 @@ class FaultProfile:
         ("one stays down", 2),
         ("witness pause", 2),
     )
+    gone_every_ms: int = 0
+    """Mean interval between signals, mostly false, that the primary's process has ended (R5). 0 disables them."""
+    lease_servers: tuple[str, ...] = ()
+    """The servers that read under a lease, as release 0.4.0 does."""
 
     @property
     def kinds(self) -> tuple[str, ...]:
@@ -79,6 +83,8 @@ class FaultProfile:
             down_ms_max=rng.choice((100, 500, 1_500)),
             cut_ms_max=rng.choice((700, 1_500)),
             leave_every_ms=0 if seed % 8 != 6 else 700,  # not random: an extra draw would change existing schedules
+            gone_every_ms=rng.choice((0, 300, 1_000)),
+            lease_servers=("a",) if rng.random() < 0.15 else (),
         )
 
 

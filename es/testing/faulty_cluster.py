@@ -29,6 +29,7 @@ from es.replication.metadata_keys import REGISTER
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
 from es.testing.cluster import CLUSTER_ID, PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
+from es.testing.cluster import READER as READER
 from es.testing.fault_profile import CALM, FaultProfile
 
 REQUESTS: Final = "requests"
@@ -57,8 +58,6 @@ LOOK_EVERY_US: Final = 700
 """Interval for polling whether a terminating process has finished its handover."""
 
 READ_EVERY_US: Final = 20_000
-READER: Final = "reader"
-"""The waiter id of reads issued by the simulator itself."""
 
 
 class ReadProbeMachine:
@@ -229,6 +228,36 @@ class FaultyCluster(SimulatedCluster):
         disk = self.nodes[name].disk
         disk.free_us = max(disk.free_us, self.now_us) + duration_us
         self.add_trace_line(f"{name}'s disk hangs for {duration_us // 1000} ms")
+
+    # -- closed connections
+
+    def signal_gone(self, name: str, observer: str) -> None:
+        """Make a server or the witness believe that the process of server `name` has ended, whether or not it has."""
+        self.add_trace_line(f"{observer} loses its connection to {name}".replace(WITNESS, "w"))
+        if observer == WITNESS:
+            if self.witness is not None:
+                self.witness.on_connection_closed(name)
+            return
+        node = self.nodes[observer]
+        if node.replica is not None and node.paused_until_us <= self.now_us:
+            self._refresh_clock(observer)
+            self._run_effects(node, node.replica.on_peer_gone(name, self.clock(observer)))
+            self._tick_while_primary_is_gone(node)
+
+    def signal_connected(self, name: str, observer: str) -> None:
+        """Complete a handshake of server `observer` with server `name`."""
+        if (replica := self.nodes[observer].replica) is not None:
+            replica.on_peer_connected(name)
+
+    def _tick_while_primary_is_gone(self, node: SimulatedNode) -> None:
+        """Run the quick ticks that follow `on_peer_gone`. The regular timer was set before, for a later deadline."""
+        replica, now = node.replica, self.clock(node.name)
+        if replica is None or not replica.is_primary_gone or node.paused_until_us > self.now_us:
+            return
+        if now.boot_us >= replica.deadline(now):
+            self._refresh_clock(node.name)
+            self._run_effects(node, replica.tick(now))
+        self.call_later(max(replica.deadline(now) - now.boot_us, 100), self._tick_while_primary_is_gone, node)
 
     # -- switchover and graceful shutdown
 
@@ -468,7 +497,13 @@ class FaultyCluster(SimulatedCluster):
     def _read_repeatedly(self, name: str) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0):
             self.call_later(READ_EVERY_US, self._read_repeatedly, name)
-            self.run_on_node(name, self._submit, READER, ReadProbeMachine.name, None)
+            self.run_on_node(name, self._read_state_and_position, READER)
+
+    def _read_state_and_position(self, node: SimulatedNode, waiter: Any) -> None:
+        assert node.replica is not None
+        self._submit(node, waiter, ReadProbeMachine.name, None)
+        node.replica.read_position(waiter, self.clock(node.name))
+        self._record_read_arrivals()
 
     def _deliver_answer(self, _: str, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         if waiter != READER:

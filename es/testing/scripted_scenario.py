@@ -5,9 +5,12 @@
     > run 500               advance 500 ms; no trace lines means that nothing notable happened
     > crash a               lose all in-flight writes; append `keep N` to keep the first N
     > restart a             also accepts `w`, the witness
+    > downgrade a           restart a as release 0.4.0, which reads under a lease
+    > gone a b w            b and w believe that a's process has ended; `connected a b`: b completes a handshake
     > leave a               planned switchover; `end a` shuts the process down gracefully
     > wipe a                replace the disk with an empty one; the process must be down; also accepts `w`
     > restore a             like `wipe`, but the new disk holds the committed events, as after a restore
+    > restore w 3           put the register of epoch 3 back on the disk of the stopped witness
     > replace w             start a new witness beside the old one; `replace w again` uses the same bundle again
     > route a w1            a reaches the first witness that was replaced while it ran; `route a w`: the newest
     > pause a 800           SIGSTOP for 800 ms; also accepts `w`
@@ -37,9 +40,10 @@ from typing import Any, NamedTuple, Protocol
 
 from es.codec import GENESIS_HASH
 from es.machine import Machine
-from es.replication.effects import WITNESS, Refusal, SendAnswers
+from es.replication.effects import WITNESS, Halt, Refusal, SendAnswers
 from es.replication.messages import Beacon, CompareAndSwap, Message, Outdated, Prevote, Register, sorted_members
 from es.replication.timing import Timing
+from es.replication.witness import WitnessEffect
 from es.testing.cluster import CLUSTER_ID, SimulatedCluster, SimulatedNode
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
 from es.testing.fault_profile import CALM
@@ -166,6 +170,7 @@ class ScriptedCluster(ReplaceableWitnessCluster):
         """The message type, sender and receiver of the messages to hold back."""
         self.lines: list[str] = []
         self.refusals: set[str] = set()
+        self.stored_registers: dict[int, Register] = {}
         super().__init__(SEED, lambda: [vocabulary.machine()], self.client, Timing(), CALM)
 
     def add_trace_line(self, what: str) -> None:
@@ -205,6 +210,19 @@ class ScriptedCluster(ReplaceableWitnessCluster):
             if refusal not in self.refusals:
                 self.refusals.add(refusal)
                 self.add_trace_line(refusal)
+
+    def _store_register(self, register: Register) -> None:
+        self.stored_registers[register.epoch] = register
+        super()._store_register(register)
+
+    def _apply_witness_effects(self, effects: Sequence[WitnessEffect]) -> None:
+        """Let a witness halt if its register was rolled back (R17). It then gets the newest register back."""
+        newest_epoch = max(self.stored_registers, default=0)
+        if effects and isinstance(effects[0], Halt) and self.register.epoch < newest_epoch:
+            self.add_trace_line(f"w halted: {effects[0].code}")
+            self.witness, self.register = None, self.stored_registers[newest_epoch]
+        else:
+            super()._apply_witness_effects(effects)
 
     def forge(self, kind: str, sender: str, receiver: str, epoch: int) -> None:
         """Deliver a forged `Outdated` or `Beacon` message, as an attacker with the sender's key could."""
@@ -320,6 +338,10 @@ def _run_process_command(cluster: ScriptedCluster, words: list[str]) -> bool:
             cluster.restart_witness()
         case ["restart", node]:
             cluster.restart(node)
+        case ["downgrade", node]:
+            cluster.lease_servers.add(node)
+            cluster.crash(node)
+            cluster.restart(node)
         case ["replace", "w"]:
             cluster.replace_witness()
         case ["replace", "w", "again"]:
@@ -342,6 +364,8 @@ def _run_process_command(cluster: ScriptedCluster, words: list[str]) -> bool:
 def _run_disk_command(cluster: ScriptedCluster, words: list[str]) -> bool:
     """Replace a disk or make it misbehave. Return False for any other command."""
     match words:
+        case ["restore", "w", epoch]:
+            cluster.register = cluster.stored_registers[int(epoch)]
         case ["restore", node]:
             cluster.restore(node)
         case ["wipe", "w"]:
@@ -382,6 +406,11 @@ def _run_network_command(cluster: ScriptedCluster, words: list[str]) -> bool:
             cluster.routes.pop(node, None)
         case ["route", node, witness]:
             cluster.routes[node] = cluster.former_witnesses[int(witness.removeprefix("w")) - 1]
+        case ["gone", node, *observers]:
+            for observer in observers:
+                cluster.signal_gone(node, _resolve_process_name(observer))
+        case ["connected", node, observer]:
+            cluster.signal_connected(node, observer)
         case ["mend"]:
             cluster.cuts.clear()
         case ["hold", kind, sender, "->", receiver]:

@@ -50,8 +50,9 @@ PROMISES: dict[str, tuple[str, ...]] = {
         r"^w refuses a .*: swap of another epoch", r"^a leading -> following",
         r"^client lost: b says the total is 7",
     ),
+    "primary_gone": (r"^> run 30\nb following", B_IS_PRIMARY, r"^client total: b says the total is 5"),
     "primary_cut_off_reads": (
-        r"^> total at a\n> run 20\nclient total: a says", r"^> total at a\n> run 100\n> ", B_IS_PRIMARY,
+        r"^> total at a\n> run 20\n> run 800\nb following", B_IS_PRIMARY,
         r"^client y: b says",
         r"^> total at a\n> run 20\n\Z",
     ),

@@ -102,7 +102,7 @@ class EngineCluster(FaultyCluster):
         self._effect_handlers[SendAnswers] = self._check_and_send_answers
         self.engine.log.append(first_batch())
         self.checker.on_batch(self.engine.log[0], 0)
-        self.checker.on_read = lambda node, commit_seq: None  # `_check_and_send_answers` checks each read instead
+        self.checker.on_read = lambda *_: None  # `_check_and_send_answers` checks each read instead
 
     def _boot(self, node: SimulatedNode) -> None:
         assert not node.disk.startup_error()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from es.testing.takeover_schedules import TAKEOVER_SCHEDULES
 from ops.lab.sim.suite import FACULTIES, LEDGER, ROOMS, TERMS, WITNESS, SeededSchedule
 
 FOUND_AT: dict[str, SeededSchedule | str] = {
@@ -53,6 +54,9 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "clock read once a turn": "clock read once a turn",
     "speaks while stalled": "speaks while stalled",
     "stall never noticed": "stall never noticed",
+    **{name: name for name in TAKEOVER_SCHEDULES},
+    "stopping backup not required": "stopping backup not required",
+    "witness ignores its rollback": "witness ignores its rollback",
     "reads after handing over": "reads after handing over",
     "leaving of an older epoch": "leaving of an older epoch",
     "heir not asked again": "heir not asked again",
@@ -155,5 +159,5 @@ REGRESSIONS: tuple[Regression, ...] = (
     ),
 )
 
-COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (8, 11, 429, 966, 1211))
+COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 11, 17, 38, 104, 1054))
 """Together these schedules cover every role transition and every kind of fault."""

@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.testing.fault_coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
-from es.testing.fault_injector import AFTERMATH_US
+from es.testing.fault_injector import AFTERMATH_US, GONE
 from es.testing.scripted_scenario import play
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import COVERING
@@ -42,6 +42,7 @@ def test_faults_in_close_succession_are_counted_as_pairs() -> None:
     trace: list[str] = []
     coverage = run_schedule(SeededSchedule(LEDGER, 2), trace).coverage
     faults = [(int(ms), kind) for ms, _, kind in (match.groups() for match in map(FAULT.match, trace) if match)]
+    faults = [(ms, kind) for ms, kind in faults if kind != GONE]
     for (ms, kind), (next_ms, next_kind) in pairwise(faults):
         if (next_ms - ms) * 1_000 <= AFTERMATH_US:
             assert coverage.pairs[kind, next_kind] > 0

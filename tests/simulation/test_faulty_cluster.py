@@ -198,7 +198,7 @@ def test_server_cut_off_from_clients_receives_only_probe_reads(
     cluster.allow_only_readers("a", FROZEN_US)
     cluster.request("a", "w", "ledger", Credit("x", 5))
     cluster.run_for(FROZEN_US)
-    assert len(reads) == FROZEN_US // READ_EVERY_US
+    assert len(reads) == 2 * (FROZEN_US // READ_EVERY_US)  # of the state and of the position
     assert replies(cluster) == []
     cluster.request("a", "w", "ledger", ReadTotal())
     cluster.run_for(50_000)

@@ -96,7 +96,7 @@ def test_an_idle_cluster_sends_fewer_messages_until_the_next_write():
 
 
 @pytest.mark.parametrize("timing", [Timing(), SLOW, Timing(lease_us=60_000), Timing(beacon_us=100_000)], ids=repr)
-def test_an_idle_primary_never_loses_its_read_lease(timing):
+def test_an_idle_primary_always_has_a_recent_acknowledgement(timing):
     cluster = start_cluster(IDLE_US + timing.grace_us, timing=timing)
     primary = cluster.nodes["a"].replica.leading
     for _ in range(500):

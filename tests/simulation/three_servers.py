@@ -42,6 +42,7 @@ class Schedule:
             "hang": self.cluster.stall_disk,
             "end": self.cluster.shut_down,
             "wipe": self._wipe,
+            "gone": self._signal_gone,
         }
 
     def run(self) -> None:
@@ -92,6 +93,10 @@ class Schedule:
     def _cut(self, name: str, duration_us: int) -> None:
         """Cut one link in one direction."""
         self.cluster.cut([(name, self._rng.choice(sorted({*SERVERS, WITNESS} - {name})))], duration_us)
+
+    def _signal_gone(self, name: str, _duration_us: int) -> None:
+        for observer in sorted({*SERVERS, WITNESS} - {name}):
+            self.cluster.signal_gone(name, observer)
 
     def _wipe(self, name: str, duration_us: int) -> None:
         """Wipe a server's disk, but only if the server is not in sync."""

@@ -17,11 +17,13 @@ from typing import Any, NamedTuple
 from es.replication import primary
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
-from es.replication.effects import RoleChanged, SendAnswers
+from es.replication.effects import Halt, RoleChanged, SendAnswers
 from es.replication.messages import (
+    NUMBER_END,
     CompareAndSwap,
     Granted,
     Member,
+    Message,
     Prevote,
     Register,
     sorted_members,
@@ -109,6 +111,7 @@ def _promote_while_out_of_sync(self: Replica, now: ClockReading) -> None:
 
 _on_prevote = Witness._on_prevote
 _compare_and_swap = Witness._compare_and_swap
+_witness_step = Witness.step
 
 
 def _prevote_for_anyone(self: Witness, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
@@ -126,6 +129,10 @@ def _swap_without_compare(self: Witness, swap: CompareAndSwap, register: Registe
 
 def _swap_at_any_age(self: Witness, swap: CompareAndSwap, register: Register, now_us: int) -> list[WitnessEffect]:
     return _compare_and_swap(self, swap._replace(said_us=now_us), register, now_us)
+
+
+def _step_without_halting(self: Witness, message: Message, now_us: int) -> list[WitnessEffect]:
+    return [effect for effect in _witness_step(self, message, now_us) if not isinstance(effect, Halt)]
 
 
 def _trust_epoch_hint(self: Replica, epoch: int, now: ClockReading) -> None:
@@ -196,8 +203,8 @@ def _answer_reads_at_once(self: PrimaryRole, waiter: Any, application: str, comm
     return refusal
 
 
-def _read_without_lease(self: PrimaryRole, now_us: int) -> bool:  # noqa: ARG001 - patched signature
-    return self.opened
+def _confirm_every_read(self: PrimaryRole, now_us: int) -> int:  # noqa: ARG001 - patched signature
+    return NUMBER_END
 
 
 def _serve_before_first_commit(self: PrimaryRole, *arguments: Any) -> None:
@@ -359,7 +366,7 @@ MUTANTS: dict[str, Mutant] = {
         ((PrimaryRole, "submit", _answer_reads_at_once),),
     ),
     "read without a lease": Mutant(
-        "R7", "an isolated primary still serves reads", ((PrimaryRole, "may_read", _read_without_lease),)
+        "R7", "an isolated primary still serves reads", ((PrimaryRole, "_confirmed_stamp", _confirm_every_read),)
     ),
     "late acknowledgement of a replaced disk": Mutant(
         "R1",
@@ -383,6 +390,11 @@ MUTANTS: dict[str, Mutant] = {
         "R16",
         "the witness accepts an old swap from a node that may no longer exist",
         ((Witness, "_compare_and_swap", _swap_at_any_age),),
+    ),
+    "witness ignores its rollback": Mutant(
+        "R17",
+        "the witness continues although a server knows a later epoch",
+        ((Witness, "step", _step_without_halting),),
     ),
     "counted in without a note": Mutant(
         "R10",

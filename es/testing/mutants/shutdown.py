@@ -6,13 +6,14 @@ See `es.testing.mutants` for how mutants are applied.
 from __future__ import annotations
 
 from es.replication.clock_reading import ClockReading
-from es.replication.messages import Leaving, Message
+from es.replication.messages import Leaving, Member, Message
 from es.replication.primary import PrimaryRole
 from es.replication.replica import Replica
 from es.replication.witness import Witness, WitnessEffect
 from es.testing.mutants import Mutant
 
 _step = Witness.step
+_required_members = vars(PrimaryRole)["required_members"].fget
 
 
 def _hand_over_still_reading(self: Replica, successor: str, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
@@ -40,6 +41,11 @@ def _successor_from_old_acks(self: PrimaryRole, now: ClockReading) -> None:  # n
         self.heir = holders[0] if holders else None
 
 
+def _required_without_departed(self: PrimaryRole) -> set[Member]:
+    required_members: set[Member] = _required_members(self)
+    return required_members - self._departed_members
+
+
 LEAVING_MUTANTS: dict[str, Mutant] = {
     "reads after handing over": Mutant(
         "R11",
@@ -55,6 +61,11 @@ LEAVING_MUTANTS: dict[str, Mutant] = {
         "R11",
         "the successor is chosen by acknowledgements of writes that its disk has since lost",
         ((PrimaryRole, "_seek_successor", _successor_from_old_acks),),
+    ),
+    "stopping backup not required": Mutant(
+        "R12",
+        "commits stop waiting for a stopping backup before the witness has removed it",
+        ((PrimaryRole, "required_members", property(_required_without_departed)),),
     ),
 }
 """The shutdown and handover mutants, by name."""

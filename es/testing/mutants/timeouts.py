@@ -1,18 +1,16 @@
-"""Deliberate bugs (mutants) in the timing rules: failure detection, leases, freezes and disk stalls.
+"""Deliberate bugs (mutants) in the timing rules: failure detection, reads, freezes and disk stalls.
 
 See `es.testing.mutants` for how mutants are applied.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from typing import Any
 
 from es.replication.backup import BackupRole
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
-from es.replication.effects import EmitBeacon
-from es.replication.messages import Beacon, BeaconAck, Granted, Member, Register
+from es.replication.messages import NUMBER_END, Beacon, BeaconAck, Granted, Member, Register
 from es.replication.primary import PrimaryRole
 from es.replication.replica import Replica
 from es.replication.role_transitions import Role
@@ -57,29 +55,17 @@ def _never_alive(self: Witness, primary: Member, now_us: int) -> bool:  # noqa: 
     return False
 
 
-def _lease_from_arrival(self: PrimaryRole, ack: BeaconAck, now: ClockReading) -> None:
-    _on_beacon_ack(self, ack._replace(sent_us=now.boot_us), now)
+def _count_ack_for_last_beacon(self: PrimaryRole, ack: BeaconAck, now: ClockReading) -> None:
+    _on_beacon_ack(self, ack._replace(sent_us=self._beacons.stamp), now)
 
 
-def _has_leases_of(self: PrimaryRole, required_members: Collection[Member], now_us: int) -> bool:
-    lease_cutoff_us = now_us - self.node.timing.lease_us
-    beacons = {member: peer.beacon_us for member, peer in self.peers.items()}
-    backups = [member for member in required_members if member != self.node.me]
-    return self.opened and all(beacons.get(member, LONG_AGO_US) > lease_cutoff_us for member in backups)
-
-
-def _read_without_pending(self: PrimaryRole, now_us: int) -> bool:
+def _read_without_pending(self: PrimaryRole, now_us: int) -> int:  # noqa: ARG001 - patched signature
     assert self.node.register is not None
-    return _has_leases_of(self, self.node.register.in_sync, now_us)
+    return min(self._acknowledged_stamps(set(self.node.register.in_sync)), default=NUMBER_END)
 
 
 def _emit_beacon_while_stalled(self: PrimaryRole, now: ClockReading) -> None:
-    node = self.node
-    assert node.register is not None
-    self._next_beacon_us = now.boot_us + node.timing.beacon_us
-    head = node.chain.head
-    beacon = Beacon(node.register, head.seq, head.hash, node.commit_seq, self._log_time_us(now), now.boot_us)
-    node.out.append(EmitBeacon(beacon))
+    self._beacons.send(now.boot_us, self._log_time_us(now))
 
 
 def _send_unless_halted(self: Replica, now: ClockReading) -> bool:  # noqa: ARG001 - patched signature
@@ -132,11 +118,11 @@ SILENCE_MUTANTS: dict[str, Mutant] = {
     ),
     "lease from the arrival": Mutant(
         "R7",
-        "a lease starts when the acknowledgement arrives instead of when the beacon was sent",
-        ((PrimaryRole, "on_beacon_ack", _lease_from_arrival),),
+        "a late acknowledgement counts for the newest beacon",
+        ((PrimaryRole, "on_beacon_ack", _count_ack_for_last_beacon),),
     ),
     "read without the lease of pending": Mutant(
-        "R7", "reads ignore the lease of a pending backup", ((PrimaryRole, "may_read", _read_without_pending),)
+        "R7", "reads do not wait for a pending backup", ((PrimaryRole, "_confirmed_stamp", _read_without_pending),)
     ),
     "clock read once a turn": Mutant(
         "R7",

@@ -16,6 +16,7 @@ from es.replication.primary import PrimaryRole
 from es.testing import mutants as kernel
 from es.testing.mutants import Mutant
 from es.testing.mutants.bootstrap import BOOTSTRAP_MUTANTS
+from es.testing.mutants.early_takeover import TAKEOVER_MUTANTS
 from es.testing.mutants.log_matching import CHAIN_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
@@ -166,6 +167,7 @@ MUTANTS: dict[str, Mutant] = (
     kernel.MUTANTS
     | CHAIN_MUTANTS
     | SILENCE_MUTANTS
+    | TAKEOVER_MUTANTS
     | LEAVING_MUTANTS
     | BOOTSTRAP_MUTANTS
     | REPLACEMENT_MUTANTS

@@ -63,6 +63,7 @@ class Driver:
         self.now_us = now_us
         self.wall_jump_us = 0
         self.effects: list[Effect] = []
+        self.last_stamp = 0
         self.writes: deque[PersistWrite] = deque()
         self.replica = Replica(self.log, machines or [Ledger()], TIMING, self.now)
 
@@ -74,6 +75,9 @@ class Driver:
 
     def collect(self, effects: Sequence[Effect]) -> None:
         self.effects += effects
+        for effect in effects:
+            if isinstance(effect, EmitBeacon):
+                self.last_stamp = effect.beacon.sent_us
         self.writes += [effect for effect in effects if isinstance(effect, PersistWrite)]
 
     def deliver(self, message: Message, sender: str | None = None) -> None:
@@ -176,11 +180,11 @@ class Driver:
         self.deliver(Ack(CLUSTER, self.epoch if epoch is None else epoch, member, seq, hash_ or chain_hash))
 
     def ack_beacon(self, member: Member = B, sent_us: int | None = None, seq: int | None = None) -> None:
-        """Deliver `member`'s reply to a heartbeat sent at `sent_us`, with its log fsynced and applied up to `seq`."""
+        """Deliver `member`'s reply to a beacon, by default the last, with its log fsynced and applied up to `seq`."""
         seq = self.head_seq if seq is None else seq
         hash_ = self.replica.node.chain.hash_at(seq) or bytes(32)
         self.deliver(
-            BeaconAck(CLUSTER, self.epoch, member, self.now_us if sent_us is None else sent_us, seq, hash_, seq)
+            BeaconAck(CLUSTER, self.epoch, member, self.last_stamp if sent_us is None else sent_us, seq, hash_, seq)
         )
 
     def join(self) -> None:

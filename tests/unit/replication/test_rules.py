@@ -127,6 +127,8 @@ def test_r1_retry_and_read_wait_for_the_original_write_to_commit(primary: Driver
     primary.submit("again", Credit("x", 5))
     primary.submit("read", ReadTotal())
     primary.fsync()
+    for _ in range(2):
+        primary.ack_beacon(seq=primary.replica.node.commit_seq)
     assert primary.answers() == []
     primary.ack()
     assert answers_by_waiter(primary) == {"first": Credited("x", 5), "again": Credited("x", 5), "read": 5}
@@ -553,26 +555,42 @@ def test_r6b_waiting_requests_are_dropped_after_another_node_was_primary(primary
 # -- R7
 
 
-def test_r7_read_needs_an_unexpired_lease(primary: Driver) -> None:
-    primary.tick(LEASE_MS - 1)
-    primary.submit("in time", ReadTotal())
-    assert answers_by_waiter(primary) == {"in time": 0}
-    primary.tick(1)
-    primary.submit("too late", ReadTotal())
-    assert answers_by_waiter(primary) == {"in time": 0}
-    primary.ack_beacon()
-    assert answers_by_waiter(primary) == {"in time": 0, "too late": 0}
-
-
-def test_r7_the_lease_runs_from_when_the_beacon_was_sent(primary: Driver) -> None:
-    sent_us = primary.now_us
-    primary.tick(LEASE_MS)
-    primary.ack_beacon(sent_us=sent_us)
+def test_r7_read_needs_the_acknowledgement_of_a_later_beacon(primary: Driver) -> None:
+    earlier_stamp = primary.last_stamp
     primary.submit("read", ReadTotal())
+    assert [sent.sent_us for sent in primary.beacons()] == [earlier_stamp + 1], "the clock has not advanced"
+    primary.ack_beacon(sent_us=earlier_stamp)
+    primary.ack_beacon(sent_us=earlier_stamp + 2)
+    primary.ack()
     assert primary.answers() == []
+    primary.ack_beacon()
+    assert answers_by_waiter(primary) == {"read": 0}
 
 
-def test_r7_primary_without_in_sync_backups_serves_reads_without_a_lease(solo_primary: Driver) -> None:
+def test_r7_reads_that_arrive_during_a_round_trip_share_the_next_beacon(primary: Driver) -> None:
+    for waiter in range(5):
+        primary.submit(waiter, ReadTotal())
+    primary.ack_beacon()
+    assert list(answers_by_waiter(primary)) == [0]
+    primary.ack_beacon()
+    assert (len(primary.answers()), len(primary.beacons())) == (5, 2)
+
+
+def test_r7_a_periodic_beacon_replaces_a_lost_one(primary: Driver) -> None:
+    primary.submit("first", ReadTotal())
+    primary.submit("second", ReadTotal())
+    primary.tick(BEACON_MS)
+    primary.ack_beacon()
+    assert list(answers_by_waiter(primary)) == ["first", "second"]
+
+
+def test_r7_beacons_for_reads_do_not_postpone_the_timers(primary: Driver) -> None:
+    primary.now_us = primary.replica.deadline(primary.now)
+    primary.submit("read", ReadTotal())
+    assert primary.replica.deadline(primary.now) == primary.now_us
+
+
+def test_r7_primary_without_in_sync_backups_serves_reads_at_once(solo_primary: Driver) -> None:
     solo_primary.run_for(10 * LEASE_MS)
     solo_primary.submit("read", ReadTotal())
     assert answers_by_waiter(solo_primary) == {"read": 0}

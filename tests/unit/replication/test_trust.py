@@ -328,7 +328,7 @@ def test_r1_acknowledgement_beyond_the_head_is_ignored(primary: Driver) -> None:
     assert (primary.replica.node.commit_seq, primary.answers()) == (commit_seq, [])
 
 
-def test_r7_acknowledgement_of_a_future_beacon_grants_no_lease(primary: Driver) -> None:
+def test_r7_acknowledgement_of_a_future_beacon_confirms_no_read(primary: Driver) -> None:
     primary.repeat_register()
     primary.ack_beacon(sent_us=MAX_NUMBER)
     primary.now_us += TIMING.lease_us

@@ -1,0 +1,75 @@
+"""Internal: hand-written schedules with false signals that the primary is gone (R5, R7), by the mutant they detect."""
+
+from __future__ import annotations
+
+_READ_AT_DEPOSED_PRIMARY = """
+> run 1010
+> cut a b
+> cut a w
+> gone a w b
+> run 20
+> credit x 5 at b
+> run 10
+> total at a
+> run 20
+"""
+
+_BACKUP_LOSES_A_COMMIT = """
+> run 1000
+> hold Frame a -> b
+> lie b 1000
+> credit x 5 at a
+> run 200
+> pass Frame
+> credit y 5 at a
+> run 20
+> hold Fetch b -> a
+> crash b
+> restart b
+> release Frame
+"""
+
+_FALSE_SIGNAL_THEN_DETECTION = """
+> run 60
+> cut a w
+> gone a w b
+> run 30
+> release Fetch
+> run 20
+"""
+
+TAKEOVER_SCHEDULES: dict[str, str] = {
+    # The takeover, the write and the read all happen between two beacons.
+    "read confirmed by an earlier beacon": _READ_AT_DEPOSED_PRIMARY,
+    "early takeover during a lease": "> downgrade a" + _READ_AT_DEPOSED_PRIMARY,
+    # A delayed batch matches the restarted backup's log, but only a beacon shows how much has committed.
+    "early takeover without a beacon": _BACKUP_LOSES_A_COMMIT + "> hold Beacon a -> b" + _FALSE_SIGNAL_THEN_DETECTION,
+    "early takeover without the commits": _BACKUP_LOSES_A_COMMIT + _FALSE_SIGNAL_THEN_DETECTION,
+    # In the others, one signal is cancelled before the second arrives, so the primary keeps its role.
+    "gone despite a beacon": """
+> run 1000
+> gone a b
+> run 60
+> pause a 200
+> gone a w
+> run 300
+> await a 0
+""",
+    "gone despite a handshake": """
+> run 1010
+> pause a 200
+> gone a b
+> connected a b
+> gone a w
+> run 300
+> await a 0
+""",
+    "gone despite a heartbeat": """
+> run 1000
+> gone a w
+> run 110
+> gone a b
+> run 300
+> await a 0
+""",
+}
