@@ -177,6 +177,28 @@ groups:
           description: "A notice has waited for more than 30 minutes. After 24 hours it is dropped."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#maildelayed"
 
+      - alert: JobFailing
+        expr: |
+          max by (cluster, instance, name) (rsm_job_failing) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.name }} job of {{ $labels.instance }} is failing"
+          description: "Run aulario status, which shows the error and the next step."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#jobfailing"
+
+      - alert: BackupOutdated
+        expr: |
+          time() - max by (cluster) (rsm_job_last_success_timestamp_seconds{name="backup"} != 0) > 2 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no recent backup"
+          description: "The last successful backup is more than two days old."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#backupoutdated"
+
       - alert: EngineMissing
         expr: |
           rsm_engine_up == 0 unless on (cluster, instance) up == 0

@@ -1379,3 +1379,47 @@ tests:
       - alertname: MailDelayed
         eval_time: 43m
         exp_alerts: []
+
+  - name: mail fails for half an hour
+    interval: 1m
+    input_series:
+      - series: 'rsm_job_failing{cluster="c", instance="web-a", job="aulario-web", name="mail"}'
+        values: "1+0x30 0+0x5"
+    alert_rule_test:
+      - alertname: JobFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              instance: "web-a"
+              name: "mail"
+              severity: "warning"
+            exp_annotations:
+              description: "Run aulario status, which shows the error and the next step."
+              runbook_url: "docs/operate/troubleshooting.md#jobfailing"
+              summary: "The mail job of web-a is failing"
+      - alertname: JobFailing
+        eval_time: 33m
+        exp_alerts: []
+
+  - name: the last backup becomes two days old
+    interval: 4m
+    input_series:
+      - series: 'rsm_job_last_success_timestamp_seconds{cluster="c", instance="server-a", name="backup"}'
+        values: "-171000+0x15"
+      - series: 'rsm_job_last_success_timestamp_seconds{cluster="c", instance="server-b", name="backup"}'
+        values: "0+0x15"
+    alert_rule_test:
+      - alertname: BackupOutdated
+        eval_time: 25m
+        exp_alerts: []
+      - alertname: BackupOutdated
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "The last successful backup is more than two days old."
+              runbook_url: "docs/operate/troubleshooting.md#backupoutdated"
+              summary: "Cluster c has no recent backup"

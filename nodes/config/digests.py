@@ -20,7 +20,7 @@ def process_digests(config: ClusterConfig) -> dict[str, str]:
         server.name: (server.requests, server.heartbeats, server.batches, server.beacons, server.repair)
         for server in config.servers
     }
-    return _hash_settings(
+    return hash_settings(
         {
             "security": config.security,
             "timing": asdict(config.timing),
@@ -32,7 +32,7 @@ def process_digests(config: ClusterConfig) -> dict[str, str]:
 
 def server_digests(config: ClusterConfig) -> dict[str, str]:
     """Return `process_digests`, and the digests of the settings on which a primary's answers depend."""
-    return process_digests(config) | _hash_settings(
+    return process_digests(config) | hash_settings(
         {
             "preferred": config.preferred,
             "term": config.term,
@@ -49,7 +49,7 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
 def web_digests(config: ClusterConfig) -> dict[str, str]:
     """Return `process_digests`, and the digests of the settings that decide who may use the pages or gets mail."""
     web, mail = config.web, config.mail
-    return process_digests(config) | _hash_settings(
+    return process_digests(config) | hash_settings(
         {
             "web": (sorted(web.hosts), dict(web.people), web.public_timetable),
             "mail": mail and (mail.enabled, mail.domain, dict(mail.faculties)),
@@ -57,7 +57,7 @@ def web_digests(config: ClusterConfig) -> dict[str, str]:
     )
 
 
-def _hash_settings(settings: Mapping[str, object]) -> dict[str, str]:
+def hash_settings(settings: Mapping[str, object]) -> dict[str, str]:
     digests = {}
     for key, value in settings.items():
         text = json.dumps(value, sort_keys=True, default=str)

@@ -38,3 +38,9 @@ class MailConfig:
 def is_mail_address(text: str) -> bool:
     """Return whether a text is one plain address, which needs no quoting or encoding in a header or an envelope."""
     return _ADDRESS_PATTERN.fullmatch(text) is not None
+
+
+def split_sender(text: str) -> tuple[str, str]:
+    """Return the display name, which may be empty, and the address of `Rooms <rooms@example.edu>`."""
+    match = re.fullmatch(r"([^<>]*)<(.*)>", text)
+    return ("", text) if match is None else (match[1].strip().strip('"'), match[2])

@@ -31,7 +31,7 @@ from nodes.config.cluster import (
     ConfigError,
 )
 from nodes.config.jetstream import ENGINE_REPLICAS
-from nodes.config.mail import DOMAIN_PATTERN, MAIL_LANGUAGES, MAIL_SECURITY, is_mail_address
+from nodes.config.mail import DOMAIN_PATTERN, MAIL_LANGUAGES, MAIL_SECURITY, is_mail_address, split_sender
 
 TERMS_MAX = 1_000
 SHOWN_CHARS_MAX = 80
@@ -222,6 +222,12 @@ def _check_relay(value: object) -> str:
 def _check_mail_address(value: object) -> str:
     if not isinstance(value, str) or not is_mail_address(value):
         raise ValueError("must be one address without a name, such as rooms@example.edu")
+    return value
+
+
+def _check_sender(value: object) -> str:
+    if not isinstance(value, str) or not value.isprintable() or not is_mail_address(split_sender(value)[1]):
+        raise ValueError("must be one address, such as rooms@example.edu or Rooms <rooms@example.edu>")
     return value
 
 
@@ -479,7 +485,7 @@ MAIL: Mapping[str, ConfigKey] = {
     "user": ConfigKey(_check_string, _TEXT, "the account at the relay"),
     "password_file": ConfigKey(_check_path, _PATH, "file with its password"),
     "ca": ConfigKey(_check_path, _PATH, "CA certificate file for the relay, if the system does not trust its CA"),
-    "sender": ConfigKey(_check_mail_address, "address", "the sender of every message; required"),
+    "sender": ConfigKey(_check_sender, "address", "the sender, optionally as `Name <address>`; required"),
     "domain": ConfigKey(_check_domain, "domain", "completes a requester's name that is not an address"),
     "url": ConfigKey(_check_site_url, "`https://HOST`", "where users open the pages, for links; required"),
     "language": ConfigKey(_choice_checker(*MAIL_LANGUAGES), _format_choices(MAIL_LANGUAGES), "language of messages"),

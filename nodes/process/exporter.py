@@ -38,6 +38,7 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 from prometheus_client.registry import Collector
 
 from nodes.process.errors import BindFailed
+from nodes.process.jobs import JobMetrics, Jobs
 from nodes.process.version import version
 
 CONNECTIONS_MAX = 16
@@ -56,6 +57,15 @@ METHODS = ("GET", "HEAD")
 TEXT = "text/plain; charset=utf-8"
 JSON = "application/json"
 _NOT_ALLOWED = b"only GET and HEAD are answered here\n"
+
+
+_describe_settings: Callable[[], object] | None = None
+
+
+def report_settings(describe: Callable[[], object]) -> None:
+    """Add the state of this process's settings file to the `/status` of all its exporters."""
+    global _describe_settings
+    _describe_settings = describe
 
 
 def _always_true() -> bool:
@@ -112,6 +122,7 @@ class HttpExporter:
     ready, live, primary  decide /readyz, /livez and /primary
     backup                returns whether this node is a backup within the given lag in events (None: any lag)
     documents             return the application's JSON documents, by path
+    jobs                  returns the background jobs, for /status and /metrics
 
     With `port` 0 a free port is chosen; see `url`. Raises BindFailed if the port cannot be bound.
     """
@@ -128,7 +139,11 @@ class HttpExporter:
         primary: Callable[[], bool] = _always_false,
         backup: Callable[[int | None], bool] = _never_a_backup,
         documents: Mapping[str, Callable[[], bytes]] = MappingProxyType({}),
+        jobs: Jobs | None = None,
     ) -> None:
+        self._jobs = jobs
+        if jobs is not None:
+            registry.register(JobMetrics(jobs))
         self.documents = documents
         self._get_status = status
         self._version = version()
@@ -163,6 +178,10 @@ class HttpExporter:
                 return HTTPStatus.OK, CONTENT_TYPE_LATEST, self._metrics.text()
             case "/status":
                 status = {**self._get_status(), "version": self._version}
+                if self._jobs is not None:
+                    status["jobs"] = {name: job.describe() for name, job in self._jobs().items()}
+                if _describe_settings is not None:
+                    status.setdefault("settings", _describe_settings())
                 return HTTPStatus.OK, JSON, json.dumps(status, ensure_ascii=False, default=str).encode()
             case "/livez":
                 return _health_response(self._is_live())

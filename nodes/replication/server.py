@@ -39,6 +39,7 @@ from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.exporter import HttpExporter, build_registry
+from nodes.process.jobs import BACKUP_STATUS_FILE, read_job_status
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, FrontendContext
@@ -354,6 +355,7 @@ def run(config: ClusterConfig, name: str, application: Application, *, advice: s
         primary=server.status.is_active,
         backup=server.status.is_backup,
         documents=server.front.documents(),
+        jobs=lambda: {"backup": read_job_status(server_config.data / BACKUP_STATUS_FILE), "snapshot": snapshots.job},
     )
     logger().info(
         "server started", requests=server_config.requests, head=log.head().seq, epoch=server.replica.node.epoch

@@ -10,8 +10,8 @@ import secrets
 import shutil
 import time
 from collections.abc import Sequence
-from contextlib import closing
-from dataclasses import replace
+from contextlib import closing, suppress
+from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -28,6 +28,7 @@ from nodes.config.file import render_toml
 from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import WITNESS
 from nodes.keys.public_keys import add_to_allow_list, allowed_directory, load_public_key
+from nodes.process.jobs import BACKUP_STATUS_FILE, read_job_status
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.web_files import write_web_backup
@@ -54,7 +55,7 @@ from ops.log.log_source import (
 )
 from ops.log.reader import committed_batches, last_seq_to_read, local_log_directories, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
-from ops.terminal.exit_codes import INTEGRITY, UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, UNREACHABLE, CommandExit, error_message_and_exit_code
 from ops.terminal.options import directory_option
 from ops.terminal.output import format_count
 from ops.terminal.wrapping import echo
@@ -82,6 +83,29 @@ def backup(target: Path, directory: Path, final: bool) -> None:
     """
     directory = directory.absolute()
     config = config_in_force(directory)
+    try:
+        _back_up(config, directory, target, final=final)
+    except Exception as error:
+        known_error = error_message_and_exit_code(error)
+        _record_outcome(config, known_error[0] if known_error else repr(error))
+        raise
+    _record_outcome(config, None)
+
+
+def _record_outcome(config: ClusterConfig, error: str | None) -> None:
+    for server in config.servers:
+        path = server.data / BACKUP_STATUS_FILE
+        job = read_job_status(path)
+        if error is None:
+            job.record_success()
+        else:
+            job.record_error(error)
+        with suppress(OSError):  # the server is on another machine, or its disk is failing and needs this backup
+            write_file_atomically(path, json.dumps(asdict(job)))
+            path.chmod(0o644)  # the server must be able to read it, even if root made the backup
+
+
+def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: bool) -> None:
     local_logs = local_log_directories(config)
     started_us = time.time_ns() // 1_000
     servers = fetch_cluster_status(config)["servers"]  # before copying, so that later events do not count as missing

@@ -48,6 +48,7 @@ from ops.config.directory import (
     write_running_config,
 )
 from ops.config.machines import ClusterMachine, machine_of_directory
+from ops.config.settings_watcher import record_baseline
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 
@@ -105,6 +106,7 @@ def running_cluster(
         log_directory(directory), lambda pids: write_process_ids(directory, pids), surroundings, on_slow_start
     )
     try:
+        record_baseline(directory)
         write_running_config(directory, config)
         with _initialize_data_in_background(directory, None if on_slow_start else INITIALISED_WITHIN_S):
             preload_process_modules(config)

@@ -13,13 +13,16 @@ from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig, ConfigError
 from nodes.config.file import unused_profile_warning
 from nodes.process import logs
 from nodes.process.service import ignore_hangup_without_terminal
-from ops.config.directory import config_path, is_cluster_directory, load_running_config
+from ops.config.directory import config_path, is_cluster_directory, is_run_by_up
 from ops.config.machines import check_reachable_address, list_machines, machine_of_directory
+from ops.config.settings_watcher import SettingsWatcher
 from ops.terminal.options import format_cluster_flag, load_configuration, pasteable_option, process_options
 
 
 def initialize_process(role: str, node: str, options: dict[str, Any]) -> ClusterConfig:
     """Set up logging, make this process exit with its parent if requested, and return its configuration."""
+    from nodes.process.exporter import report_settings
+
     ignore_hangup_without_terminal()
     if options["parent"] is not None:
         from nodes.process.parent_death import die_with_parent
@@ -34,9 +37,8 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
         check_reachable_address(machine)
     log_file: Path | None = options["log_file"]
     logs.configure(level=options["log_level"], log_file=log_file, node=node, process=role)
-    is_under_up = (
-        options["config_file"] is None and load_running_config(directory) is not None
-    )  # `up` has warned already
+    report_settings(SettingsWatcher(role, directory, options["config_file"]).status)
+    is_under_up = options["config_file"] is None and is_run_by_up(directory)  # `up` has warned already
     if not is_under_up and (
         note := unused_profile_warning(options["config_file"] or config_path(directory), os.environ)
     ):

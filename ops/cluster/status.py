@@ -72,6 +72,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
 
     A process is up, dead, silent (running but not answering), or foreign (another process uses its port). A server's
     role is primary or backup. A web interface is off, not dead, unless `aulario up` started it or `web_http` is set.
+    On a single machine, so is a faculty that has never run.
 
     Below the table are the servers' latest state digests and the verdict: healthy, at risk (the cluster serves, but a
     process is missing or one more loss would stop it), or down (it cannot commit). Standard error names each cause
@@ -142,6 +143,8 @@ def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, An
     elif any(versions):
         title += f", version {versions.pop()}"
     echo(title)
+    never_started = cluster_status["observer"]["never_started"]
+    processes = [each | {"expected": False} if process_label(each) in never_started else each for each in processes]
     print_table(_table_rows(processes, connected_processes(cluster_status)), columns)
     for line in format_digest_lines(cluster_status["servers"]):
         echo(line)

@@ -181,10 +181,11 @@ def describe_process(answer: Plain) -> str:
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
-_COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk")
+_COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk", "settings")
 _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
     "clock_skew_s", "unreachable", "connected", "witness_generation", "awaited_witness", "format_level",
+    "jobs", "lacks_time_zone",
 )  # fmt: skip
 _TAKING_OVER = ("promising", "claiming", "opening")
 _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap")

@@ -24,6 +24,8 @@ _FIELDS: Final = (
     "key_digests",
     "disk",
     "certificate",
+    "jobs",
+    "settings",
 )
 
 

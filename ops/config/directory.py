@@ -9,6 +9,7 @@ D/keys                keys and the allow-list (nodes.keys.public_keys)
 D/tls                 the certificate and key for HTTPS, from `--certificate` and `--key`
 D/logs/NAME.log       each process's log
 D/run/cluster.toml    the effective configuration, including the options of `up`
+D/run/settings.json   digests of aulario.toml when `up` started (ops.config.settings_watcher)
 D/run/processes.json  the processes that `up` started
 D/run/tour.csv        a course list to try importing; exists only while `aulario tour` runs
 D/run/holder.lock     locked by the running `up`
@@ -88,14 +89,16 @@ def is_cluster_directory(directory: Path) -> bool:
     return _path_exists(config_path(directory)) or load_running_config(directory) is not None
 
 
-def load_running_config(directory: Path) -> ClusterConfig | None:
-    """Return the configuration of the cluster that `up` is running in `directory`, or None. Raise ConfigError.
+def is_run_by_up(directory: Path) -> bool:
+    # A killed `up` leaves the file behind, but not the lock.
+    return _path_exists(running_config_path(directory)) and not is_unlocked(run_directory(directory))
 
-    The lock is checked as well as the file, because a killed `up` leaves the file behind.
-    """
-    path = running_config_path(directory)
-    if not _path_exists(path) or is_unlocked(run_directory(directory)):
+
+def load_running_config(directory: Path) -> ClusterConfig | None:
+    """Return the configuration of the cluster that `up` is running in `directory`, or None. Raise ConfigError."""
+    if not is_run_by_up(directory):
         return None
+    path = running_config_path(directory)
     return load(path, {}, {}, root=directory, names=sample_faculty_names())  # already includes the environment
 
 

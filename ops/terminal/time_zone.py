@@ -88,7 +88,7 @@ def is_zone_unknown() -> bool:
 def warn_if_zone_is_unknown() -> None:
     if is_zone_unknown():
         echo(
-            "warning: no time_zone is configured and this machine uses UTC, so calendars take meeting times to be UTC; "
-            'set it at the top of aulario.toml, such as time_zone = "America/Bogota", and restart the cluster',
+            "warning: no time_zone is configured and this machine uses UTC, so deadlines, past meetings and calendars "
+            'use UTC; set it at the top of aulario.toml, such as time_zone = "America/Bogota", and restart the cluster',
             err=True,
         )

@@ -75,7 +75,8 @@ _LINK_LETTERS: Final = 28
 class SignedInUser(NamedTuple):
     """The holder of a `grant`, a console session tied to the key of `principal`, or a `name` from the proxy.
 
-    `code_hash` identifies the link that began a session.
+    `code_hash` identifies the link that began a session. `proxy_entries` are the entries of `[web.people]` that
+    applied, so that an edit ends the person's open connections.
     """
 
     principal: Principal | None
@@ -85,6 +86,7 @@ class SignedInUser(NamedTuple):
     other_keys: tuple[tuple[Principal, str], ...] = ()
     grant: AccessGrant | None = None
     code_hash: str = ""
+    proxy_entries: tuple[tuple[Principal, ...], ...] = ()
 
     @property
     def audit_name(self) -> str:
@@ -149,12 +151,16 @@ class UserSessions:
         Without `log`, only the grants in files are known.
         """
         self._config = config
-        self._principals_by_proxy_user = dict(_parse_people(config.web.people))
+        self.set_proxy_users(config.web.people)
         self._directory = directory
         self._signed_out_directory = web_directory(directory) / "signed-out"
         self._cookie_signer = load_cookie_signer(directory)
         self._link_signer = load_cookie_signer(directory, "invitation")
         self.grants = GrantStore(config, directory, log or GrantLog(config))
+
+    def set_proxy_users(self, people: Mapping[str, Iterable[str]]) -> None:
+        """Apply a `[web.people]` table. Raises ConfigError, and then changes nothing."""
+        self._principals_by_proxy_user = dict(_parse_people(people))
 
     @property
     def sign_in_link_command(self) -> str:
@@ -265,23 +271,27 @@ class UserSessions:
 
     def user_for_proxy_name(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        listed = self._principals_by_proxy_user.get(_proxy_user_key(name), ())
+        listed, default = entries = self._proxy_entries(name)
         roles = [identity for identity in self.local_principals() if identity in listed]
         if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
             keys = {owner: self._allowed_fingerprint(owner) for owner in listed if owner.kind in ROLES}
             roles += [owner for owner, key in keys.items() if key and owner not in roles]
             roles = [owner for owner in roles if not self.grants.is_key_revoked(owner, keys[owner])]
-        if not roles and REQUESTER in (*listed, *self._principals_by_proxy_user.get(_UNLISTED_USERS, ())):
+        if not roles and REQUESTER in (*listed, *default):
             roles = [REQUESTER]
         chat_roles = [identity for identity in listed if identity.kind in PERSONS]
-        return SignedInUser(None, "", (*self._with_implied_roles(roles), *chat_roles), name)
+        return SignedInUser(None, "", (*self._with_implied_roles(roles), *chat_roles), name, proxy_entries=entries)
+
+    def _proxy_entries(self, name: str) -> tuple[tuple[Principal, ...], tuple[Principal, ...]]:
+        people = self._principals_by_proxy_user
+        return people.get(_proxy_user_key(name), ()), people.get(_UNLISTED_USERS, ())
 
     def is_session_valid(self, person: SignedInUser) -> bool:
         """Return whether a person's session is still valid, that is, its grant and keys have not been revoked."""
         if person.grant is not None:
             return self.grants.find(person.grant.kind, person.grant.hash) is not None
         if person.principal is None:
-            return True
+            return person.proxy_entries == self._proxy_entries(person.name or "")
         return self._are_keys_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})
 
     def _are_keys_allowed(self, keys: Mapping[Principal, str]) -> bool:

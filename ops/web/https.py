@@ -14,6 +14,8 @@ from typing import Any, NamedTuple
 
 from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
 from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.process.jobs import JobStatus
+from ops.cluster.diagnosis.process_causes import CERTIFICATE_WARNING_S
 from ops.cluster.listen_address import LOOPBACK, IpAddress, open_listener
 from ops.config.certificate import load_certificate
 
@@ -31,6 +33,7 @@ class ReloadingCertificate:
         self._contents = self._read_files()
         self._current = load_certificate(path, key_path, host)
         self._error: str | None = None
+        self._job = JobStatus(last_success_s=time.time())
         self.names = self._current.names
         self.context = self._current.context
         self.context.sni_callback = self._select_context  # also called if the client sends no server name
@@ -45,6 +48,12 @@ class ReloadingCertificate:
             "error": self._error,
         }
 
+    def job(self) -> JobStatus:
+        """Return the status of renewals. One that is overdue counts as an error."""
+        if self.status()["expires_in_s"] < CERTIFICATE_WARNING_S and not self._job.failing:
+            self._job.record_error(f"{self._path} is valid only until {self._current.expires.date()}")
+        return self._job
+
     def _select_context(self, connection: ssl.SSLSocket | ssl.SSLObject, _name: str | None, _context: object) -> None:
         self._reload_if_changed()
         connection.context = self._current.context
@@ -57,8 +66,10 @@ class ReloadingCertificate:
             self._contents = contents
             try:
                 self._current, self._error = load_certificate(self._path, self._key_path, self._host), None
+                self._job.record_success()
             except ConfigError as error:
                 self._error = error.why
+                self._job.record_error(error.why)
 
     def _read_files(self) -> tuple[bytes, bytes] | None:
         try:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
@@ -20,6 +20,7 @@ from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.process.disk_space import disk_status
 from nodes.process.errors import BindFailed
 from nodes.process.exporter import HttpExporter, build_registry
+from nodes.process.jobs import JobStatus
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
@@ -38,12 +39,16 @@ def serve_monitoring_endpoints(
     follower: LogFollower,
     certificate: ReloadingCertificate | None = None,
     mail: MailSender | None = None,
+    settings: Callable[[], object] = dict,
 ) -> Iterator[None]:
     """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
-            status=partial(_build_status, config, directory, interface, follower, certificate),
+            status=lambda: (
+                _build_status(config, directory, interface, follower, certificate) | {"settings": settings()}
+            ),
+            jobs=partial(_list_jobs, certificate, mail),
             registry=build_registry(_WebMetrics(config, follower), _MailMetrics(mail)),
             ready=lambda: follower.why_not_ready() is None,
         )
@@ -56,6 +61,13 @@ def serve_monitoring_endpoints(
     else:
         with closing(exporter):
             yield
+
+
+def _list_jobs(certificate: ReloadingCertificate | None, mail: MailSender | None) -> dict[str, JobStatus]:
+    jobs = {"certificate": certificate.job()} if certificate else {}
+    if mail is not None and mail.is_enabled:
+        jobs["mail"] = mail.job
+    return jobs
 
 
 def _build_status(

@@ -22,9 +22,11 @@ from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
 from nodes.process.service import with_priority
 from ops.cluster.launcher import interrupt_on_signals
-from ops.config.directory import is_cluster_directory
+from ops.config.directory import is_cluster_directory, is_run_by_up, write_running_config
+from ops.config.settings_watcher import SettingsWatcher
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
+from ops.web.connections import ConnectionLimiter
 from ops.web.https import HttpsListener
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
@@ -59,37 +61,38 @@ class _WebServer(uvicorn.Server):
         self,
         config: uvicorn.Config,
         hub: LiveUpdateHub,
-        https: HttpsListener | None = None,
-        mail: MailSender | None = None,
+        https: HttpsListener | None,
+        mail: MailSender,
+        watcher: SettingsWatcher,
     ) -> None:
         super().__init__(config)
         self._live_update_hub = hub
         self._https = https
         self._mail = mail
+        self._settings_watcher = watcher
         self._mail_task: asyncio.Task[None] | None = None
         self._wake_main_loop: Callable[[], object] | None = None
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
-        await super().startup(sockets)
-        if self._mail is not None and self.started:
-            self._mail_task = asyncio.create_task(self._mail.run())
-        if self._https is None or not self.started:
-            return
-        # uvicorn itself encrypts either all of its sockets or none.
-        protocol: Callable[..., asyncio.Protocol] = self.config.http_protocol_class
-        server = await asyncio.get_running_loop().create_server(
-            partial(protocol, config=self.config, server_state=self.server_state, app_state=self.lifespan.state),
-            sock=self._https.socket,
-            ssl=self._https.certificate.context,
-            backlog=self.config.backlog,
+        await super().startup([])
+        self._limiter = ConnectionLimiter(
+            config=self.config, server_state=self.server_state, app_state=self.lifespan.state
         )
-        self.servers.append(server)
+        if not self.started:
+            return
+        for listener in sockets or ():
+            self._limiter.serve(listener)
+        if self._https is not None:
+            self._limiter.serve(self._https.socket, self._https.certificate.context)
+        self._mail_task = asyncio.create_task(self._mail.run())
 
     async def main_loop(self) -> None:
         """Wait for the signal to exit. uvicorn's own loop would poll for it ten times a second."""
         loop, was_signalled = asyncio.get_running_loop(), asyncio.Event()
         self._wake_main_loop = partial(loop.call_soon_threadsafe, was_signalled.set)
         while not await self.on_tick(0):  # this also updates the Date header
+            self._limiter.close_overdue()
+            self._settings_watcher.check()
             with suppress(TimeoutError):
                 async with asyncio.timeout(1):
                     await was_signalled.wait()
@@ -101,6 +104,7 @@ class _WebServer(uvicorn.Server):
             self._wake_main_loop()
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
+        self._limiter.close()
         self._live_update_hub.close()
         if self._mail_task is not None:
             self._mail_task.cancel()
@@ -159,6 +163,16 @@ def _build_apps(directory: Path, config: ClusterConfig, follower: LogFollower) -
     ]
 
 
+def _apply_settings(config: ClusterConfig, directory: Path, people: UserSessions, edited: ClusterConfig) -> None:
+    if (edited.web.people, edited.mail) == (config.web.people, config.mail):
+        return
+    people.set_proxy_users(edited.web.people)
+    config.adopt_reloadable_settings(edited)
+    if is_run_by_up(directory):
+        with suppress(OSError):  # a full disk must not keep a removed person in
+            write_running_config(directory, config)  # a backup copies these settings
+
+
 def serve(
     directory: Path,
     config: ClusterConfig,
@@ -186,6 +200,7 @@ def serve(
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
     settings = uvicorn.Config(
         app,
+        loop="asyncio",
         log_config=None,
         access_log=False,
         server_header=False,
@@ -198,8 +213,9 @@ def serve(
         timeout_graceful_shutdown=GRACE_S,
         timeout_keep_alive=KEEP_ALIVE_S,
     )
-    mail = MailSender(config, config.mail, directory, follower) if config.mail and config.mail.enabled else None
-    server = _WebServer(settings, hub, https, mail)
-    monitoring = serve_monitoring_endpoints(config, directory, interface, follower, certificate, mail)
+    mail = MailSender(config, directory, follower)
+    watcher = SettingsWatcher("web", directory, apply=partial(_apply_settings, config, directory, people))
+    server = _WebServer(settings, hub, https, mail, watcher)
+    monitoring = serve_monitoring_endpoints(config, directory, interface, follower, certificate, mail, watcher.status)
     with monitoring, suppress(KeyboardInterrupt):
         server.run(listeners)

@@ -24,7 +24,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from nodes.process.version import version
 from ops.cluster.grants.model import ChangeRejected, NoPrimary
-from ops.terminal.time_zone import zone_name
+from ops.terminal.time_zone import is_zone_unknown, zone_name
 from ops.text.dates import timestamp_in_words
 from ops.text.translations import (
     LANGUAGES,
@@ -174,7 +174,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         clock(us), day(us)   the time of day and the date of a timestamp
         moment(us)           the time of day, with the date unless it is today
         date_and_minute(us)  the date in words, with the hour and minute
-        zone                 the name of the time zone
+        zone                 the name of the time zone; `is_zone_unknown` if it is UTC only by default
         person               the signed-in person (ops.web.authentication.SignedInUser), or None
         asked_for            the query parameters
         navigation, state, place, language, here, search_path     used by base.html
@@ -194,6 +194,7 @@ def render_template(request: Request, template: str, status: int = 200, **values
         "moment": format_date_and_time,
         "date_and_minute": partial(timestamp_in_words, translate=texts),
         "zone": zone_name(),
+        "is_zone_unknown": is_zone_unknown(),
         "person": person,
         "asked_for": request.query_params,
         "state": {**freshness_to_dict(freshness), "as_of_us": freshness.as_of_us or 0},

@@ -9,6 +9,7 @@ import logging
 from asyncio import CancelledError
 from collections.abc import Callable
 
+from starlette.requests import ClientDisconnect
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from es.durable_files import DISK_REFUSES
@@ -38,6 +39,8 @@ class TemporaryFailureMiddleware:
 
         try:
             await self._app(scope, receive, send_unless_server_error)
+        except ClientDisconnect:
+            pass  # the request was never completed, and nobody awaits an answer
         except (Exception, CancelledError) as error:  # uvicorn cancels the requests that outlast its grace period
             is_disk_error = isinstance(error, OSError) and error.errno in DISK_REFUSES
             if has_started or not (is_disk_error or self._is_stopping()):

@@ -17,6 +17,7 @@ from zmq.utils.monitor import recv_monitor_message
 from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import principal
 from nodes.keys.secret_keys import load_secret
+from tests.links import network
 from tests.links.machines import ADDRESSES, commands_in, machines_in, replacement_of
 from tests.links.replacement_load import replace_under_load, wait_until_disconnected
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, wait_for
@@ -244,6 +245,19 @@ def test_a_running_witness_is_replaced_and_its_bundle_works_only_once(machines):
     machines.follow(REPLACE_WITNESS)
     machines.wait_until_ready()
     assert_has_programs(machines, "b", ["Algebra", "Biology"])
+
+
+def test_machine_moves_to_a_new_address(machines):
+    machines.install()
+    book(machines, "a", "Algebra")
+    for name in ("b", "a", "witness"):
+        machines.stop(name)
+    network.ip("addr del 10.0.0.12/24 dev data", "addr add 10.0.0.22/24 dev data", host="b")
+    machines.follow(commands_in("install.md", "Move a machine to a new address"))
+    assert json.loads(machines.run("a", "aulario status -o json"))["diagnosis"]["causes"] == []
+    machines.kill("a")
+    book(machines, "b", "Biology")
+    wait_for_programs(machines, "b", ["Algebra", "Biology"])
 
 
 def test_all_machines_are_restored_from_a_backup(machines):

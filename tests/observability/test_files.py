@@ -23,6 +23,7 @@ ALERT_NAMES = (
     "NoPrimary", "TwoPrimaries", "DigestMismatch", "StateMismatch", "BackupMissing", "NothingCommits", "LagHigh",
     "ClockSkew", "ApplicationErrors",
     "WitnessMissing", "NoFaculty", "FacultyMissing", "NoWebInterface", "WebInterfaceMissing", "MailDelayed",
+    "JobFailing", "BackupOutdated",
     "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
     "LimitReached", "LabsExhausted", "NotEnoughRooms", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling",
     "NoLockService", "StorageDown", "StoreMissing", "ScreensMissEvents",

@@ -112,7 +112,6 @@ def test_refused_recipients_delay_nobody_else_and_are_counted(campus, server, mo
     campus.wait_until_finished()
     before = {result: campus.count(result) for result in sender.RESULTS}
     server.attempts.clear()
-    monkeypatch.setattr(sender, "PATIENCE", 2)
     server.recipient_replies["busy@example.edu"].append("451 Try again later")
     server.recipient_replies["full@example.edu"] += ["452 Mailbox full"] * 1_000
     server.recipient_replies["unknown@example.edu"] += ["550 No such user"] * 2
@@ -120,18 +119,20 @@ def test_refused_recipients_delay_nobody_else_and_are_counted(campus, server, mo
 
     campus.close_room("Roble")
     wait_for_mail(server, "zoe@example.edu")
+    wait_for_mail(server, "busy@example.edu")
+    monkeypatch.setattr(sender, "EXPIRY_S", 0)
     campus.wait_until_finished()
 
     attempts = [address.partition("@")[0] for address in server.attempts]
-    assert attempts[:8] == ["busy", "dropped", "dropped", "full", "unknown", "zoe", "busy", "full"]
+    assert [name for name in attempts if name != "busy"][:5] == ["dropped", "dropped", "full", "unknown", "zoe"]
     assert [attempts.count(name) for name in ("busy", "unknown", "zoe")] == [2, 1, 1]
     first, second = server.sent_to("dropped@example.edu")
     assert first["Message-ID"] == second["Message-ID"]
     counts = {result: campus.count(result) - before[result] for result in sender.RESULTS}
-    assert counts == {"sent": 3, "refused": 2, "no_address": 1, "expired": 0}
+    assert counts == {"sent": 3, "refused": 1, "no_address": 1, "expired": 1}
 
 
-def test_every_recipient_is_served_when_the_relay_defers_more_than_a_position_holds(campus, server):
+def test_every_recipient_is_served_when_the_relay_defers_many(campus, server):
     campus.open_term("deferrals", ["Cedro"])
     addresses = [f"user{number:02}@example.edu" for number in range(25)]
     campus.ask_for_each(addresses, "Cedro")
@@ -141,6 +142,23 @@ def test_every_recipient_is_served_when_the_relay_defers_more_than_a_position_ho
     wait_for_mail(server, addresses[-1])
     campus.wait_until_finished()
     assert [len(server.sent_to(address)) for address in addresses] == [1] * 25
+
+
+def test_refusal_that_spares_the_recipient_keeps_the_notice_and_holds_up_no_others(campus, server):
+    campus.open_term("policy", ["Arrayán"])
+    server.data_replies[SCIENCE] += [f"554 5.7.1 <{SCIENCE}>: Access denied"] * 1_000
+    campus.ask("Ana", "Arrayán", title="First")
+    wait_for(lambda: server.attempts, "a refusal")
+    campus.ask("Eva", "Arrayán", date(2026, 10, 15), title="Second")
+    campus.close_room("Arrayán")
+    wait_for_mail(server, "eva@example.edu")
+    assert "554 5.7.1 <RECIPIENT>: Access denied" in campus.run("status", "-o", "json")
+    assert campus.metric('rsm_job_failing{name="mail"}') == 1
+
+    server.data_replies.clear()
+    campus.wait_until_finished()
+    assert "Room request to answer: First" in [message["Subject"] for message in server.sent_to(SCIENCE)]
+    assert campus.metric('rsm_job_failing{name="mail"}') == 0
 
 
 def test_relay_that_is_down_or_silent_delays_only_the_mail(campus, server):

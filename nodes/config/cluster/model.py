@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from ipaddress import ip_address
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
@@ -348,6 +348,11 @@ class ClusterConfig:
     def set_logged_settings(self, settings: LoggedSettings) -> None:
         """Replace `logged` in place, because it changes while a cluster runs and every holder must see that."""
         object.__setattr__(self, "logged", settings)
+
+    def adopt_reloadable_settings(self, edited: ClusterConfig) -> None:
+        """Replace `[web.people]` and `[mail]` in place, because they apply without a restart."""
+        object.__setattr__(self, "web", replace(self.web, people=edited.web.people))
+        object.__setattr__(self, "mail", edited.mail)
 
     def service_config(self, name: str) -> ServiceConfig:
         """Return the auxiliary service with this name. Raises ConfigError if there is none."""

@@ -31,6 +31,7 @@ from es.replication.digests import SNAPSHOT_INTERVAL_US, digest_interval_us, is_
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys
+from nodes.process.jobs import JobStatus
 from nodes.process.logs import logger
 from nodes.process.memory_file import memory_file
 from nodes.replication import datadir
@@ -65,7 +66,7 @@ class SnapshotManager:
         """The sequence number of the newest snapshots."""
         self._early_schedule = EarlySnapshotSchedule()
         self._log_damage: LogDamaged | None = None
-        self._has_write_failed = False
+        self.job = JobStatus()
         self._writer_process: subprocess.Popen[bytes] | None = None
         self._forked_writer: DigestProcess | None = None
         self._batch_buffer = BatchBuffer()
@@ -164,7 +165,7 @@ class SnapshotManager:
             self._forked_writer.close()
         if self._writer_process is not None:
             self._writer_process.kill()
-            self._writer_process.wait()
+            self._writer_process.communicate()
 
     def _advance_to(self, seq: int) -> None:
         self._snapshot_seq, self._log_fallback_at_s = seq, None
@@ -189,7 +190,7 @@ class SnapshotManager:
         return self._is_due_early(commit_seq, digest_within_s)
 
     def _is_due_early(self, seq: int, delay_s: float = 0.0) -> bool:
-        if self._has_write_failed:
+        if self.job.failing:
             return False  # a lasting failure, such as a full disk, would be repeated and logged after every pause
         return self._early_schedule.is_due(seq, self._snapshot_seq, time.monotonic(), delay_s)
 
@@ -228,21 +229,22 @@ class SnapshotManager:
         with memory_file() as file:
             pickle.dump(job, file)
             file.seek(0)
-            return call_with_spare_descriptors(lambda: subprocess.Popen(command, stdin=file))
+            return call_with_spare_descriptors(lambda: subprocess.Popen(command, stdin=file, stdout=subprocess.PIPE))
 
     def _reap_writer_process(self, process: subprocess.Popen[bytes]) -> None:
         status = process.poll()
         if status is None:
             return
         self._writer_process = None
+        reason = process.communicate()[0].decode(errors="replace").strip()
         if status:
-            self._has_write_failed = True
-            logger().warning("no snapshot was written", status=status)
+            self.job.record_error(reason or f"the writer exited with status {status}")
+            logger().warning("no snapshot was written", status=status, why=reason)
         else:
             self._on_written()
 
     def _on_written(self) -> None:
         self._early_schedule.snapshot_bytes = self._files().total_bytes()
-        if self._has_write_failed:
-            self._has_write_failed = False
+        if self.job.failing:
             logger().info("snapshots are being written again")
+        self.job.record_success()

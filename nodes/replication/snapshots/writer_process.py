@@ -9,7 +9,7 @@ from __future__ import annotations
 import pickle
 import sys
 from collections.abc import Sequence
-from contextlib import closing
+from contextlib import closing, redirect_stdout
 from copy import deepcopy
 from typing import NamedTuple
 
@@ -53,14 +53,16 @@ def write_snapshots(job: SnapshotJob) -> None:
 
 
 def main() -> None:
-    """Run the job from standard input. Exit with a message if it fails, and immediately if the server exits."""
+    """Run the job from standard input. Print the reason if it fails, and exit immediately if the server exits."""
     job: SnapshotJob = pickle.load(sys.stdin.buffer)
     die_with_parent(job.server_pid)
     throttle_while_written(job.files.data / DATA_FILE)
     try:
-        write_snapshots(job)
+        with redirect_stdout(sys.stderr):  # an application's own output could fill the server's pipe
+            write_snapshots(job)
     except (EsError, OSError, SnapshotUnusable) as error:
-        sys.exit(f"no snapshot was written: {error}")
+        sys.stdout.write(str(error)[:1_000])
+        sys.exit(1)
 
 
 if __name__ == "__main__":

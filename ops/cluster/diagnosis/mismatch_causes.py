@@ -8,6 +8,7 @@ from typing import Final
 from nodes.keys.allow_list import PROCESS_KINDS
 from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
+from ops.cluster.status_polling import Plain
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
 ALLOW_LISTS: Final = "allow-lists"
@@ -63,6 +64,46 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
             yield DetectedCause(problem, rejecting_machine, [step], explains, is_warning=is_warning)
 
 
+def find_edited_settings(cluster: Observations) -> Iterator[DetectedCause]:
+    """Yield a cause for each machine whose settings file is invalid, or has edits that need a restart."""
+    option = cluster.observer["cluster_option"]
+    reports = {label: process["settings"] for label, process in cluster.processes.items() if process.get("settings")}
+    for machine, labels in cluster.group_by_machine(reports).items():
+        if errors := [reports[label]["error"] for label in labels if reports[label]["error"]]:
+            problem = Text("settings_invalid", reason=errors[0])
+            yield DetectedCause(problem, machine, [Text("repair_settings")], is_warning=True)
+        elif outdated := [label for label in labels if reports[label]["pending_restart"]]:
+            names = sorted({name for label in outdated for name in reports[label]["pending_restart"]})
+            processes = _name_processes(outdated)
+            is_under_up = reports[outdated[0]]["under_up"]
+            blocks = _has_blocked_link(cluster, outdated) and any(name in _CONNECTION_SETTINGS for name in names)
+            # While an old address blocks a link, waiting for another server to take over would never end.
+            if not blocks and cluster.must_keep_running(labels if is_under_up else outdated):
+                step = Text("restart_later", processes=processes)
+            else:
+                step = Text("apply_with_up" if is_under_up else "apply_in_turn", processes=processes, option=option)
+            problem = Text("restart_pending", processes=processes, names=", ".join(names))
+            yield DetectedCause(problem, machine, [step], outdated if blocks else (), is_warning=not blocks)
+
+
+def _name_processes(labels: Collection[str]) -> str:
+    faculties = [label for label in labels if label.startswith("faculty-")]
+    others = [label for label in labels if label not in faculties]
+    return ", ".join(filter(None, [*others, abbreviate_list(faculties)]))
+
+
+def find_missing_time_zone(cluster: Observations) -> Iterator[DetectedCause]:
+    for server in cluster.servers.values():
+        if server.get("lacks_time_zone") and "time_zone" not in _pending_settings(server):
+            yield DetectedCause(Text("no_time_zone"), None, [Text("set_time_zone")], is_warning=True)
+            return
+
+
+def _pending_settings(process: Plain) -> set[str]:
+    """Return the top-level keys and tables whose edits a process has not applied yet."""
+    return {name.partition(".")[0] for name in (process.get("settings") or {}).get("pending_restart", ())}
+
+
 def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
     for machine, (labels, settings) in _find_outliers(cluster, "configuration_digests").items():
         problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
@@ -104,6 +145,8 @@ def _find_outliers(cluster: Observations, field: str) -> dict[str, tuple[list[st
     reporters: dict[str, dict[str, list[str]]] = {}
     for label, process in cluster.processes.items():
         for name, digest in (process[field] or {}).items():  # earlier releases report none
+            if field == "configuration_digests" and name in _pending_settings(process):
+                continue  # otherwise the outdated processes would outvote those that have restarted
             reporters.setdefault(name, {}).setdefault(digest, []).append(label)
 
     outliers: dict[str, tuple[list[str], list[str]]] = {}

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from es.log.directory_lock import LOCK_FILE
 from nodes.config.cluster import ClusterConfig
 from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
@@ -39,11 +42,22 @@ def observe_locally(config: ClusterConfig, directory: Path | None, cluster_optio
         "joined": directory is not None and (directory / MACHINE_FILE).exists(),
         "cluster_option": cluster_option,
         "disk": own_disk,
+        "never_started": _find_unused_faculties(config) if len(machines) == 1 else [],
         "configuration_digests": server_digests(config) | web_digests(config),
         "key_digests": dict(allow_list.digests),
         "allowed_keys": allow_list.process_keys(),
     }
     return {"machines": machines, "observer": observer}
+
+
+def _find_unused_faculties(config: ClusterConfig) -> list[str]:
+    """Return the local faculties that have never run. A faculty's first start leaves its lock file behind."""
+    labels = []
+    for faculty in config.faculties:
+        with suppress(OSError):
+            if LOCK_FILE not in os.listdir(faculty.data):
+                labels.append(f"faculty-{faculty.id}")
+    return labels
 
 
 class BlockedLink(NamedTuple):
@@ -83,6 +97,17 @@ class Observations:
 
     def processes_on(self, machine: str) -> list[str]:
         return [label for label in self.processes if self.machine_of[label] == machine]
+
+    def jobs(self) -> Iterator[tuple[str, str, Plain]]:
+        """Yield the process, name and status of each background job."""
+        machines_with_backup = set()
+        for label, process in self.processes.items():
+            for name, job in (process.get("jobs") or {}).items():
+                if name == "backup":  # all servers of a machine report the same one
+                    if self.machine_of[label] in machines_with_backup:
+                        continue
+                    machines_with_backup.add(self.machine_of[label])
+                yield label, name, job
 
     def group_by_machine(self, labels: Iterable[str]) -> dict[str, list[str]]:
         """Return processes by machine, both in the order of the configuration."""

@@ -8,10 +8,10 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from ops.cluster.diagnosis import mismatch_causes, process_causes, replication_causes
-from ops.cluster.diagnosis.cause import DetectedCause, Text
+from ops.cluster.diagnosis import job_causes, mismatch_causes, process_causes, replication_causes
+from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
-from ops.cluster.status_polling import why_cluster_not_ready
+from ops.cluster.status_polling import Plain, process_label, why_cluster_not_ready
 from ops.text.translations import Translations
 
 HEALTHY, AT_RISK, DOWN = "healthy", "at risk", "down"
@@ -20,6 +20,7 @@ CAUSE_FINDERS: Final = (
     process_causes.find_used_ports,
     mismatch_causes.find_rejected_keys,
     process_causes.find_full_disks,
+    mismatch_causes.find_edited_settings,
     mismatch_causes.find_different_settings,
     mismatch_causes.find_different_allow_lists,
     process_causes.find_missing_processes,
@@ -31,6 +32,9 @@ CAUSE_FINDERS: Final = (
     replication_causes.find_waiting_interfaces,
     replication_causes.find_clock_skew,
     process_causes.find_certificate_problems,
+    job_causes.find_failing_jobs,
+    job_causes.find_outdated_backup,
+    mismatch_causes.find_missing_time_zone,
     mismatch_causes.find_unfinished_upgrade,
 )
 """Each comes before those that find its symptoms."""
@@ -57,6 +61,7 @@ class Diagnosis(NamedTuple):
 
 def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
     """Return the diagnosis of a cluster status (see `Observations`), such as the output of `status -o json`."""
+    status, unused_faculties = _without_unused_faculties(status)
     cluster, translate = Observations(status), _load_texts(language)
     causes, symptoms = _separate_causes_from_symptoms(cluster)
     has_fault = any(not cause.is_warning for cause in causes)
@@ -64,6 +69,11 @@ def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
         # The cluster is between two states, for example in a failover.
         causes.append(DetectedCause(Text("not_ready", reason=reason), None, [Text("repeat_status")]))
         has_fault = True
+    if unused_faculties and cluster.can_commit:
+        problem = Text("never_started", processes=abbreviate_list(map(process_label, unused_faculties)))
+        ids = " ".join(str(faculty["id"]) for faculty in unused_faculties)
+        step = Text("start_if_needed", ids=ids, option=cluster.observer["cluster_option"])
+        causes.append(DetectedCause(problem, None, [step], is_warning=True))
     causes.sort(key=lambda cause: cause.is_warning)
 
     verdict, summary = _find_verdict(cluster, has_fault=has_fault)
@@ -96,6 +106,17 @@ def why_not_ready(status: Mapping[str, Any]) -> str | None:
         if cluster.processes[link.source].get("expected", True):
             return f"{link.source} cannot connect to {link.target}"
     return None
+
+
+def _without_unused_faculties(status: Mapping[str, Any]) -> tuple[Plain, list[Plain]]:
+    """Set apart the faculties that were never started. The verdict ignores them, but `--wait` waits for them."""
+    used, unused = [], []
+    for faculty in status["faculties"]:
+        if not faculty["alive"] and process_label(faculty) in status["observer"].get("never_started", ()):
+            unused.append(faculty)
+        else:
+            used.append(faculty)
+    return {**status, "faculties": used}, unused
 
 
 def _separate_causes_from_symptoms(cluster: Observations) -> tuple[list[DetectedCause], list[DetectedCause]]:

@@ -30,7 +30,7 @@ from ops.services.term_dates import calendar_json_fields, find_term_calendar, fo
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, format_count, output_option, print_json, printable_text
-from ops.terminal.time_zone import today
+from ops.terminal.time_zone import today, warn_if_zone_is_unknown
 from ops.terminal.wrapping import terminal_width
 from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
@@ -117,8 +117,10 @@ def term_dates(
         principal_retry_option(principal),
     )
     options = ReplyOptions(retry_command, cluster.cluster_flag, output)
+    config = cluster.load_configuration()
+    warn_if_zone_is_unknown()
     send_and_print_reply(
-        cluster.load_configuration(),
+        config,
         request,
         principal,
         options,

@@ -25,6 +25,7 @@ from ops.rooms.options.default_term import require_term
 from ops.services.term_rules import format_opening_hours, parse_opening_hours
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
+from ops.terminal.time_zone import warn_if_zone_is_unknown
 from projections.rooms.domain.term_rules import ANSWER_DAYS, NOTICE_HOURS, OPEN_TO, PENDING_MAX, TermRules
 from projections.rooms.history.store import RequestHistory
 
@@ -87,7 +88,9 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
     retry_command = pasteable_command("term rules", [name], *_retry_options(changes), *sender_options)
     options = ReplyOptions(retry_command, cluster.cluster_flag, output)
     details = partial(_read_new_rules, name, cluster)
-    send_and_print_reply(cluster.load_configuration(), request, principal, options, details)
+    config = cluster.load_configuration()
+    warn_if_zone_is_unknown()
+    send_and_print_reply(config, request, principal, options, details)
 
 
 def _print_rules(name: str, cluster: ClusterOptions, output: str) -> None:

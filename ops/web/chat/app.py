@@ -26,7 +26,7 @@ from ops.web.chat.open_page_limit import OpenPageLimiter
 from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import read_form
 from ops.web.routes import Access, PageRoute, StreamRoute
-from ops.web.server import NavigationEntry, WebApp, render_template, translations_for
+from ops.web.server import NavigationEntry, WebApp, get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 
 PATH: Final = f"/{CHAT}/"
@@ -43,14 +43,10 @@ def build_app(chat_state: SharedChatState) -> WebApp:
     def authenticated_principal(connection: HTTPConnection) -> Principal | None:
         """Return the person authenticated for this chat page by the university's proxy or a session cookie, if any."""
         name = connection.path_params["name"]
-        by_proxy = next(
-            (
-                identity
-                for identity in people.principals_for_proxy_user(current_user(connection))
-                if identity.name == name
-            ),
-            None,
-        )
+        person = current_user(connection)
+        by_proxy = next((each for each in people.principals_for_proxy_user(person) if each.name == name), None)
+        if person and by_proxy and not get_site_context(connection).sessions.is_session_valid(person):
+            return None
         return by_proxy or people.principal_for_cookie(name, connection.cookies.get(_cookie_name(connection), ""))
 
     def render_sign_in_form(request: Request, status: int, code: str = "", error: str | None = None) -> Response:

@@ -46,7 +46,7 @@ def send_test_message(address: str, cluster: ClusterOptions) -> None:
     if not is_mail_address(address):
         raise click.BadParameter("must be one address, such as you@example.edu", param_hint="ADDRESS")
     config = current_configuration(cluster)
-    # A running cluster keeps its old settings, and new ones are tested before the restart.
+    # The file may have an edit that no web interface has applied yet.
     settings = (config if cluster.config_file else load_next_start_config(cluster.directory.absolute())).mail
     if settings is None:
         raise ConfigError("mail", "is missing; add a [mail] table with relay, sender and url to aulario.toml")
@@ -61,7 +61,11 @@ def send_test_message(address: str, cluster: ClusterOptions) -> None:
     except MailError as error:
         raise CommandExit(str(error), REFUSED) from None
     except MessageRefused as error:
-        remedy = "try again later" if error.is_temporary else "check the address, mail.sender and mail.user"
+        remedy = "check mail.sender and mail.user, and that the relay accepts mail from this machine"
+        if error.blames_recipient:
+            remedy = "check the address"
+        if error.is_temporary:
+            remedy = f"try again later, or {remedy}"
         raise CommandExit(f"the relay refused the message to {address} with {error}; {remedy}", REFUSED) from None
     echo(f"The relay at {settings.relay} accepted a message to {address}.")
     _print_notes(config, settings)

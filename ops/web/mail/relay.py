@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import re
 import smtplib
 import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from email.headerregistry import Address
 from email.message import EmailMessage
 from email.policy import SMTP
 from email.utils import formatdate
 from hashlib import sha256
 from typing import Final, NamedTuple
 
-from nodes.config.mail import MailConfig
+from nodes.config.mail import MailConfig, split_sender
 from nodes.config.text_encoding import decode_text
 
 TIMEOUT_S: Final = 30.0
@@ -20,6 +22,15 @@ TIMEOUT_S: Final = 30.0
 
 _CLOSING: Final = 421
 _AUTHENTICATION_REQUIRED: Final = 530
+
+_ENHANCED_STATUS: Final = re.compile(r"[ #][45]\.(\d{1,3}\.\d{1,3})(?![.\d])")
+_RECIPIENT_STATUSES: Final = ("1.1", "1.2", "1.3", "1.4", "1.6", "1.10", "2.1", "2.2")
+"""The enhanced status codes (RFC 3463) for a bad destination address and for a disabled or full mailbox."""
+
+_UNKNOWN_RECIPIENT: Final = re.compile(
+    r"(no such|unknown|invalid) (user|recipient|mailbox)|user unknown|mailbox (unavailable|full)|unroute?able address",
+    re.IGNORECASE,
+)
 
 
 class MailError(Exception):
@@ -29,9 +40,18 @@ class MailError(Exception):
 class MessageRefused(Exception):
     """The relay refused one message or its recipient, and may accept others."""
 
-    def __init__(self, code: int, reply: bytes | str) -> None:
+    def __init__(self, code: int, reply: bytes | str, *, at_recipient: bool) -> None:
         super().__init__(_format_reply(code, reply))
         self.is_temporary = code < 500
+        # Postfix refuses a sender or a machine at RCPT too, and after DATA a full mailbox may be the sender's own.
+        self.blames_recipient = at_recipient and _blames_recipient(str(self))
+
+
+def _blames_recipient(reply: str) -> bool:
+    if status := _ENHANCED_STATUS.search(reply):
+        # Microsoft 365 reports an unknown recipient as a routing problem.
+        return status[1] in _RECIPIENT_STATUSES or "5.4.1 Recipient address rejected" in reply
+    return "sender" not in reply.lower() and _UNKNOWN_RECIPIENT.search(reply) is not None
 
 
 class Draft(NamedTuple):
@@ -45,13 +65,14 @@ class Draft(NamedTuple):
 def build_message(config: MailConfig, draft: Draft, identity: tuple[object, ...]) -> EmailMessage:
     """Return a message whose `Message-ID` depends only on `identity`, so that mail programs can drop a repetition."""
     message = EmailMessage(SMTP)
-    message["From"] = config.sender
+    name, address = split_sender(config.sender)
+    message["From"] = Address(name, addr_spec=address)
     message["To"] = draft.address
     # The email package decodes `=?…?=` in a header's value, which would let a title add line breaks.
     message["Subject"] = " ".join(draft.subject.replace("=?", "= ?").split())
     message["Date"] = formatdate(localtime=True)
     digest = sha256(repr(identity).encode()).hexdigest()[:32]
-    message["Message-ID"] = f"<{digest}@{config.sender.partition('@')[2]}>"
+    message["Message-ID"] = f"<{digest}@{address.partition('@')[2]}>"
     message["Auto-Submitted"] = "auto-generated"  # prevents vacation replies
     message.set_content(draft.body, cte="quoted-printable")
     return message
@@ -83,15 +104,17 @@ class Relay:
         recipient = str(message["To"])
         with self._explain_errors():
             try:
-                self._smtp.send_message(message, self._config.sender, [recipient])
+                self._smtp.send_message(message, split_sender(self._config.sender)[1], [recipient])
                 return
             except smtplib.SMTPRecipientsRefused as error:
                 code, reply = error.recipients[recipient]
+                at_recipient = True
             except smtplib.SMTPDataError as error:
                 code, reply = error.smtp_code, bytes(error.smtp_error)  # type: ignore[arg-type]
+                at_recipient = False
             if code in (_CLOSING, _AUTHENTICATION_REQUIRED):  # these concern the session, not the message
                 raise smtplib.SMTPResponseException(code, reply)
-        raise MessageRefused(code, reply)
+        raise MessageRefused(code, reply, at_recipient=at_recipient)
 
     def close(self) -> None:
         with suppress(OSError):

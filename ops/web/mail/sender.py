@@ -2,6 +2,7 @@
 
 The log is divided into ranges of events, and each recipient gets one message for each range. A range is fixed by its
 first saved position, so an interface that takes over sends the same messages. A range without messages is not saved.
+A refused message moves to this machine's `RetryQueue`, so that its range can end.
 """
 
 from __future__ import annotations
@@ -11,8 +12,9 @@ import logging
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from concurrent.futures import Future
+from contextlib import asynccontextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
@@ -22,17 +24,20 @@ from es.errors import LogInUse
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import ClusterConfig
 from nodes.config.mail import MailConfig
+from nodes.process.jobs import JobStatus
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import RegistrarAnswer, Res
+from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import run_directory
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.live.log_follower import LogFollower
 from ops.web.mail.messages import draft_messages
 from ops.web.mail.relay import Draft, MailError, MessageRefused, Relay, build_message
+from ops.web.mail.retry_queue import OutgoingMessage, RetryQueue
 from projections.rooms.commands import CONFLICT, INVALID
 from projections.rooms.directory.commands import NOT_ACTIVATED_REASON
-from projections.rooms.directory.events import MAIL_DEFERRED_MAX, MailPositionSaved
+from projections.rooms.directory.events import MailPositionSaved
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.queries.notices import addressed_steps, may_affect_notices
 
@@ -43,11 +48,14 @@ SAVE_EVERY: Final = 20
 """The number of messages after which the position is saved, and so the most that a crash repeats."""
 
 PATIENCE: Final = 10
-"""The multiple of `quiet_ms` after which a range ends anyway, and a deferred recipient is given up."""
+"""The multiple of `quiet_ms` after which a range ends anyway, and the longest pause between retries."""
 
 POLL_S: Final = 1.0
 _EVENTS_PER_TURN: Final = 1_000
 """How many events are examined before the pages get a turn."""
+
+_RETRIES_PER_CONNECTION: Final = 10
+"""A relay ends a session that has too many refusals."""
 
 _Result = TypeVar("_Result")
 _logger = logging.getLogger(__name__)
@@ -58,15 +66,20 @@ class _PositionLost(Exception):
 
 
 class MailSender:
-    """Sends the mail while `run` runs. Other threads may read `results`, `errors` and `oldest_unsent_s`."""
+    """Sends the mail while `run` runs. Other threads may read its public attributes."""
 
-    def __init__(self, config: ClusterConfig, mail: MailConfig, directory: Path, follower: LogFollower) -> None:
-        self._config, self._mail, self._follower, self._history = config, mail, follower, follower.history
+    _mail: MailConfig
+    """The settings of the current attempt. An edit applies from the next one."""
+
+    def __init__(self, config: ClusterConfig, directory: Path, follower: LogFollower) -> None:
+        self._config, self._follower, self._history = config, follower, follower.history
         self._name = follower.primary.name
         self._lock_directory = run_directory(directory) / f"mail-{self._name}"
         self._workers = ForkedWorkerPool()
-        self._quiet_s = mail.quiet_ms / 1_000
-        self._poll_s = min(POLL_S, self._quiet_s / 4)
+        self._queue = RetryQueue(web_directory(directory) / f"mail-{self._name}")
+        self._retry_at_s = 0.0
+        self._poll_s = POLL_S
+        self.job = JobStatus()
         self.results: Counter[str] = Counter()
         self.errors = 0
         self._sent_seq = self._scanned_seq = 0
@@ -75,12 +88,23 @@ class MailSender:
         """The first and last event so far of the range that follows the saved one."""
         self._saved_at_s = float("-inf")
         """When this process last saved a position (monotonic clock)."""
-        self._deferred_since_s: dict[tuple[object, ...], float] = {}
-        """When the relay first refused each message that is still being retried."""
+
+    @property
+    def is_enabled(self) -> bool:
+        mail = self._config.mail
+        return mail is not None and mail.enabled
+
+    @property
+    def _quiet_s(self) -> float:
+        return self._mail.quiet_ms / 1_000
 
     @property
     def oldest_unsent_s(self) -> float:
         """The age of the first event whose notices are not sent yet, or 0."""
+        if not self.is_enabled:
+            return 0.0
+        if queued := self._queue.messages:
+            return time.time() - queued[0].created_s
         position, next_range = self._saved_position(), self._next_range
         if position is not None and not position.is_finished:
             return self._age_s(position.first_seq)
@@ -90,21 +114,32 @@ class MailSender:
 
     async def run(self) -> None:
         """Run until cancelled."""
-        lock = None
+        lock, previous_mail = None, None
         try:
             while True:
                 await asyncio.sleep(self._poll_s)
+                mail = self._config.mail
+                if mail is None or not mail.enabled:
+                    continue
+                if mail != previous_mail:  # the edit may have removed the cause of a failure
+                    self._mail = previous_mail = mail
+                    self._poll_s = min(POLL_S, self._quiet_s / 4)
+                    self._retry_at_s = 0.0
                 try:
                     # A second `aulario web` on this machine has the same name, so the lease would not exclude it.
                     if lock is None:
                         self._lock_directory.mkdir(parents=True, exist_ok=True)
                         lock = DirectoryLock(self._lock_directory)
+                        self._queue.load()
                     if self._follower.has_caught_up():
+                        await self._retry_if_due()
                         await self._advance()
                 except (LogInUse, _PositionLost):
                     pass  # another process is sending
                 except Exception as error:
                     self.errors += 1
+                    if str(error) != NOT_ACTIVATED_REASON:  # `status` reports an unfinished upgrade itself
+                        self.job.record_error(str(error))
                     _logger.warning("could not send mail: %s", error, exc_info=not isinstance(error, MailError))
                     await asyncio.sleep(self._quiet_s / 2)
         finally:
@@ -171,71 +206,94 @@ class MailSender:
         return is_free and self._follower.why_not_ready() is None
 
     async def _send_range(self, position: MailPositionSaved, drafts: dict[str, Draft]) -> None:
-        remaining = [recipient for recipient in drafts if recipient > position.recipient]
-        position = position._replace(deferred=tuple(each for each in position.deferred if each in drafts))
+        # Only release 0.4.0 leaves deferred recipients in a position.
+        recipients = [each for each in drafts if each > position.recipient or each in position.deferred]
         if self._age_s(position.last_seq) > EXPIRY_S:
             await self._save(position._replace(deferred=(), is_finished=True))
-            self.results[EXPIRED] += len(remaining) + len(position.deferred)
+            self.results[EXPIRED] += len(recipients)
             return
 
+        # If the relay has just recovered, a person's earlier notices must arrive before the new one.
+        addresses = {drafts[recipient].address for recipient in recipients}
+        await self._retry([message for message in self._queue.messages if message.draft.address in addresses])
         # Connect first, so that an interface that cannot reach the relay leaves the mail to another.
+        async with self._connect() as relay:
+            await self._send_messages(relay, position, {recipient: drafts[recipient] for recipient in recipients})
+
+    @asynccontextmanager
+    async def _connect(self) -> AsyncIterator[Relay]:
         relay = await _call_in_thread(Relay, self._mail)
         try:
-            position = await self._send_messages(relay, position, drafts, [*remaining, *position.deferred])
+            yield relay
         except Exception:  # not after a cancellation, when a thread may still be using the connection
             await _call_in_thread(relay.close)
             raise
         await _call_in_thread(relay.close)
-        if not position.is_finished:
-            await asyncio.sleep(self._quiet_s / 2)
 
-    async def _send_messages(
-        self, relay: Relay, position: MailPositionSaved, drafts: dict[str, Draft], recipients: list[str]
-    ) -> MailPositionSaved:
-        """Try each recipient once, and return the position that was saved afterwards."""
-        if position != self._saved_position():
-            await self._save(position)
+    async def _send_messages(self, relay: Relay, position: MailPositionSaved, drafts: dict[str, Draft]) -> None:
+        """Try each recipient once, and save the range as finished."""
+        await self._save_if_changed(position)
+        created_s = self._history.ts_us(position.last_seq) / 1_000_000
         unsaved_count = 0
         try:
-            for recipient in recipients:
-                if recipient not in position.deferred and len(position.deferred) == MAIL_DEFERRED_MAX:
-                    continue  # the next attempt returns to this recipient
+            for recipient, draft in drafts.items():
                 is_lease_ending = time.monotonic() - self._saved_at_s >= 0.8 * self._mail.takeover_ms / 1_000
                 if unsaved_count == SAVE_EVERY or is_lease_ending:
                     await self._save(position)
                     unsaved_count = 0
-                is_done = await self._send_message(relay, position, recipient, drafts[recipient])
-                deferred = set(position.deferred) - {recipient} if is_done else {*position.deferred, recipient}
-                last_recipient = max(position.recipient, recipient)
-                position = position._replace(recipient=last_recipient, deferred=tuple(sorted(deferred)))
+                if draft.address is None:
+                    self._report_failure(recipient, "a requester's name gives no valid address; check mail.domain")
+                    self.results[NO_ADDRESS] += 1
+                else:
+                    identity = position.cluster_id, position.first_seq, position.last_seq, recipient
+                    await self._send_message(relay, OutgoingMessage(created_s, identity, draft))
+                position = position._replace(recipient=max(position.recipient, recipient))
                 unsaved_count += 1
         except MailError:
             await self._save_if_changed(position)
             raise
-        is_finished = not position.deferred and position.recipient >= max(drafts, default="")
-        position = position._replace(is_finished=is_finished)
-        await self._save_if_changed(position)
-        return position
+        await self._save(position._replace(deferred=(), is_finished=True))
 
-    async def _send_message(self, relay: Relay, position: MailPositionSaved, recipient: str, draft: Draft) -> bool:
-        """Send one message and count its result. Return False if it must be tried again. Raises MailError."""
-        identity = position.cluster_id, position.first_seq, position.last_seq, recipient
-        result = NO_ADDRESS
-        if draft.address is None:
-            _logger.warning("could not send mail to %s: the name gives no valid address; check mail.domain", recipient)
+    async def _send_message(self, relay: Relay, message: OutgoingMessage) -> None:
+        """Send, drop or queue one message. Raises MailError."""
+        try:
+            await _call_in_thread(relay.send, build_message(self._mail, message.draft, message.identity))
+        except MessageRefused as error:
+            self._report_failure(str(message.draft.address), f"the relay answered {error}")
+            if error.is_temporary or not error.blames_recipient:
+                self.errors += 1
+                await _call_in_thread(self._queue.add, message)
+                return
+            self.results[REFUSED] += 1
         else:
+            self.job.record_success()
+            self.job.failing = any(queued != message for queued in self._queue.messages)
+            self.results[SENT] += 1
+        self._queue.discard(message)
+
+    def _report_failure(self, recipient: str, reason: str) -> None:
+        _logger.warning("could not send mail to %s: %s", recipient, reason)
+        self.job.record_error(reason.replace(recipient, "RECIPIENT"))  # the status needs no sign-in
+
+    async def _retry_if_due(self) -> None:
+        for message in self._queue.messages:
+            if time.time() - message.created_s > EXPIRY_S:
+                self.results[EXPIRED] += 1
+                self._queue.discard(message)
+        if self._queue.messages and time.monotonic() >= self._retry_at_s:
+            # The longer a refusal has lasted, the less often the relay is asked.
+            age_s = time.time() - self._queue.messages[0].created_s
+            pause_s = min(max(age_s / 4, self._quiet_s / 2), PATIENCE * self._quiet_s)
             try:
-                await _call_in_thread(relay.send, build_message(self._mail, draft, identity))
-                result = SENT
-            except MessageRefused as error:
-                since_s = self._deferred_since_s.setdefault(identity, time.monotonic())
-                if error.is_temporary and time.monotonic() - since_s < PATIENCE * self._quiet_s:
-                    return False
-                _logger.warning("could not send mail to %s: the relay answered %s", draft.address, error)
-                result = REFUSED
-        self._deferred_since_s.pop(identity, None)
-        self.results[result] += 1
-        return True
+                await self._retry(self._queue.messages)
+            finally:
+                self._retry_at_s = time.monotonic() + pause_s
+
+    async def _retry(self, messages: list[OutgoingMessage]) -> None:
+        for start in range(0, len(messages), _RETRIES_PER_CONNECTION):
+            async with self._connect() as relay:
+                for message in messages[start : start + _RETRIES_PER_CONNECTION]:
+                    await self._send_message(relay, message)
 
     async def _save_if_changed(self, position: MailPositionSaved) -> None:
         if position != self._saved_position():

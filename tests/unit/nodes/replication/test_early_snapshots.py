@@ -109,6 +109,7 @@ def test_a_failed_write_is_not_repeated_after_every_pause(server, clock):
     commit_and_pause(server, clock, COMMITTED, QUIET_S)
     assert server.snapshots._writer_process.wait() == 1
     commit_and_pause(server, clock, 10 * COMMITTED, 3_600)
+    assert server.snapshots.job.failing and "Is a directory" in server.snapshots.job.last_error
     assert server.snapshots._writer_process is None
 
 

@@ -14,7 +14,7 @@ from ops.cluster.machines.https import config_with_certificate
 from ops.config.certificate import load_certificate
 from ops.config.directory import load_next_start_config
 from ops.config.machines import config_with_hosts
-from ops.web.https import open_https_listener
+from ops.web.https import ReloadingCertificate, open_https_listener
 from tests.certificates import write_certificate
 from tests.unit.ops.cluster.test_bundles import FORMAT_1, WITNESS, A, B, assert_refused, files_in, run
 
@@ -131,3 +131,13 @@ def test_a_stored_bundle_with_a_certificate_is_joined(tmp_path):
     config = load_next_start_config(tmp_path / "cluster")
     assert load_certificate(config.web.certificate, config.web.key).names == list(HOSTS)
     assert web_interfaces(config)[0].browser_url == "https://127.0.0.11:9680"
+
+
+def test_certificate_job_fails_while_a_renewal_is_overdue_or_unusable(tmp_path):
+    write_certificate(tmp_path, HOSTS[0], days=10)
+    certificate = ReloadingCertificate(tmp_path / "rooms.pem", tmp_path / "rooms.key", None)
+    assert "is valid only until" in certificate.job().last_error
+    write_certificate(tmp_path, HOSTS[0])
+    assert not certificate.job().failing
+    (tmp_path / "rooms.key").unlink()
+    assert certificate.job().failing and "could not read" in certificate.job().last_error

@@ -3,10 +3,12 @@
 import ast
 import json
 import re
+import time
 from pathlib import Path
 
 import pytest
 
+from nodes.process.jobs import read_job_status
 from ops.cluster import diagnosis as package
 from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
 from ops.cluster.status_polling import process_entries, process_label
@@ -81,6 +83,27 @@ def test_different_settings_on_the_only_copy_wait_for_a_second_one():
     firewall, settings = diagnose(status).causes
     assert (firewall.code, settings.code, settings.warning) == ("blocked_link", "settings_differ", True)
     assert "keep server-a running" in settings.next_step
+
+
+def test_processes_that_have_not_read_an_edit_are_named_instead_of_the_one_that_has():
+    status, processes = recorded("healthy")
+    for process in processes.values():
+        process["settings"] = {"pending_restart": ["timing"], "error": None, "under_up": False}
+    processes["server-b"]["settings"]["pending_restart"] = []
+    processes["server-b"]["configuration_digests"]["timing"] = "new"
+    outdated = [cause.message.rpartition(" to ")[2] for cause in diagnose(status).causes]
+    assert outdated == ["server-a, web-a", "web-b", "witness, faculty-1"]
+
+
+@pytest.mark.parametrize(("days_on_b", "expected"), [(1, []), (3.5, ["3 days old"]), (None, ["9 days old"])])
+def test_newest_backup_of_any_machine_decides_whether_it_is_outdated(tmp_path, days_on_b, expected):
+    status, processes = recorded("healthy")
+    stored = '{"failing": false, "last_success_s": %s, "last_error_s": null, "last_error": null}'
+    for label, days in (("server-a", 9.5), ("server-b", days_on_b)):
+        if days is not None:
+            (tmp_path / label).write_text(stored % (time.time() - days * 86_400))
+        processes[label]["jobs"] = {"backup": read_job_status(tmp_path / label).describe()}
+    assert [cause.message.rpartition(" is ")[2] for cause in diagnose(status).causes] == expected
 
 
 def test_dead_web_interface_is_started_without_restarting_its_server():

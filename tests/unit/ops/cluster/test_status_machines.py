@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 from click.testing import CliRunner
 
+from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import PROFILES, single_host_config
 from nodes.config.digests import process_digests, server_digests
 from nodes.config.file import load, render_toml
@@ -208,3 +209,13 @@ def test_cluster_without_a_web_interface_shows_no_problem(tmp_path, monkeypatch)
     assert "web" not in cluster.status("-o", "csv").stdout.replace(str(tmp_path), "")
     (interface,) = json.loads(cluster.status("-o", "json").stdout)["web_interfaces"]
     assert (interface["alive"], interface["expected"]) == (False, False)
+
+
+def test_faculty_is_a_risk_only_once_it_has_run(tmp_path, monkeypatch):
+    cluster = Cluster(tmp_path, monkeypatch, None)
+    cluster.stop("faculty-1")
+    cluster.config.faculty(1).data.mkdir()
+    assert ("healthy: " in cluster.status().stdout, cluster.state("faculty-1")) == (True, "off")
+    assert cluster.warnings().startswith("warning: never started: faculty-1\n")
+    DirectoryLock(cluster.config.faculty(1).data).release()
+    assert ("at risk: " in cluster.status().stdout, cluster.state("faculty-1")) == (True, "dead")

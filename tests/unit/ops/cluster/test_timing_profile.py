@@ -68,6 +68,9 @@ def test_config_validate_and_process_startup_warn_about_an_ineffective_profile(t
     assert (validated.returncode, "has no effect" in validated.stderr) == (0, True)
 
     monkeypatch.setattr(process_commands.logs, "configure", lambda **_: None)  # it would replace `capture_logs`
+    # These would outlast the test.
+    monkeypatch.setattr(process_commands, "ignore_hangup_without_terminal", lambda: None)
+    monkeypatch.setattr("nodes.process.exporter._describe_settings", None)
     options = {"parent": None, "directory": tmp_path, "config_file": None, "log_file": None, "log_level": "info"}
     with capture_logs() as lines:
         process_commands.initialize_process("witness", "witness", options)

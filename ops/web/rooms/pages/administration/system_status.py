@@ -11,6 +11,7 @@ from markupsafe import Markup
 from starlette.requests import Request
 from starlette.responses import Response
 
+from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.diagnosis.verdict import diagnose
 from ops.cluster.status_polling import in_sync_server_names, process_label
 from ops.text.translations import Translations, format_date_and_time
@@ -53,6 +54,7 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
             request,
             "rooms/system.html",
             rows=rows,
+            jobs=list(Observations(cluster_status.responses).jobs()),
             diagnosis=diagnose(cluster_status.responses, translate.language),
             summary=_cluster_headline(cluster_status.responses["servers"], follower, translate),
             latency=latency_cells(cluster_status.latencies_us, translate),

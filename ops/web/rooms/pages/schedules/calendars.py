@@ -27,7 +27,6 @@ from ops.services.calendars.calendar_sections import (
     select_sections,
     terms_shown_in_feeds,
 )
-from ops.terminal.time_zone import is_zone_unknown
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
@@ -100,7 +99,6 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             feeds=feeds,
             is_operator=is_operator,
             has_feed_terms=bool(terms_shown_in_feeds(history)),
-            is_zone_unknown=is_zone_unknown(),
             **defaults | values,
         )
 

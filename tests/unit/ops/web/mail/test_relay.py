@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from nodes.config.cluster import ConfigError
 from nodes.config.file import load, render_toml
+from ops.web.mail.relay import MessageRefused
 from tests.certificates import AUTHORITY, write_certificate
 from tests.mail_server import DROP, MailServer, mail_server
 from tests.unit.ops.cluster.test_keys import aulario
@@ -125,6 +126,36 @@ def test_missing_table_unknown_faculty_and_bad_address_are_named(send):
     assert server.attempts == []
 
 
+@pytest.mark.parametrize("name", ["Aulas, Ingeniería", '"Aulas, Ingeniería"'])
+def test_sender_may_have_a_display_name(send, name):
+    with mail_server() as server:
+        assert send(server.settings().replace('"rooms@example.edu"', f"'{name} <rooms@example.edu>'"))[0] == 0
+    [sender] = server.messages[0]["From"].addresses
+    assert (sender.display_name, sender.addr_spec) == ("Aulas, Ingeniería", "rooms@example.edu")
+
+
+@pytest.mark.parametrize(
+    ("reply", "expected"),
+    [
+        ("550 5.1.1 <ana@example.edu>: Recipient address rejected: User unknown", True),
+        ("550 5.4.1 Recipient address rejected: Access denied", True),
+        ("552 5.2.2 Mailbox full", True),
+        ("550 No such user", True),
+        ("554 5.7.1 <ana@example.edu>: Recipient address rejected: Access denied", False),
+        ("454 4.7.1 Relay access denied", False),
+        ("550 5.4.5 Daily quota exceeded", False),
+        ("554 5.2.0 Not allowed to send as this user", False),
+        ("550 5.1.0 Sender address rejected: User unknown", False),
+        ("550 Unrouteable address; sender verify failed", False),
+        ("550 10.5.1.1 may not relay", False),
+    ],
+)
+def test_only_a_bad_address_or_mailbox_blames_the_recipient(reply, expected):
+    code, text = int(reply[:3]), reply[4:]
+    assert MessageRefused(code, text, at_recipient=True).blames_recipient == expected
+    assert not MessageRefused(code, text, at_recipient=False).blames_recipient
+
+
 REQUIRED = {"relay": '"smtp.example.edu:587"', "sender": '"rooms@example.edu"', "url": '"https://rooms.example.edu/"'}
 
 
@@ -138,7 +169,7 @@ def load_settings(directory, values):
     ("values", "error"),
     [
         ({"relay": '"smtp.example.edu"'}, "mail.relay: must be a host and a port"),
-        ({"sender": '"Rooms <rooms@example.edu>"'}, "mail.sender: must be one address"),
+        ({"sender": '"Rooms\\nBcc: a@example.edu <rooms@example.edu>"'}, "mail.sender: must be one address"),
         ({"url": '"rooms.example.edu"'}, "mail.url: must be"),
         ({"url": None}, "mail.url: is missing"),
         ({"domain": '"@example.edu"'}, "mail.domain: must be"),

@@ -1,0 +1,67 @@
+"""Internal: the outcome of a background job, which `/status` and the metrics report in the same way for every job."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from prometheus_client.metrics_core import Metric
+
+BACKUP_STATUS_FILE: Final = "backup-status.json"
+"""`aulario backup` leaves this file in each local server's directory, and the server reports it."""
+
+
+@dataclass(slots=True)
+class JobStatus:
+    """A job's last success and last error. Times are seconds since the Unix epoch."""
+
+    failing: bool = False
+    last_success_s: float | None = None
+    last_error_s: float | None = None
+    last_error: str | None = None
+
+    def record_success(self) -> None:
+        self.last_success_s, self.failing = time.time(), False
+
+    def record_error(self, message: str) -> None:
+        self.last_error_s, self.last_error, self.failing = time.time(), message, True
+
+    def describe(self) -> dict[str, Any]:
+        age_s = None if self.last_success_s is None else round(time.time() - self.last_success_s)
+        return asdict(self) | {"last_success_age_s": age_s}
+
+
+Jobs = Callable[[], Mapping[str, JobStatus]]
+"""Returns a process's jobs by name."""
+
+
+def read_job_status(path: Path) -> JobStatus:
+    """Return the status in a file, or that of a job that has never run."""
+    try:
+        return JobStatus(**json.loads(path.read_bytes()))
+    except (OSError, ValueError, TypeError):
+        return JobStatus()
+
+
+class JobMetrics:
+    def __init__(self, jobs: Jobs) -> None:
+        self._jobs = jobs
+
+    def collect(self) -> Iterator[Metric]:
+        from prometheus_client.core import GaugeMetricFamily  # slow to import, and commands do not need it
+
+        jobs = self._jobs()
+        for metric, field, description in (
+            ("rsm_job_failing", "failing", "1 while a background job needs attention."),
+            ("rsm_job_last_success_timestamp_seconds", "last_success_s", "When a background job last succeeded, or 0."),
+            ("rsm_job_last_error_timestamp_seconds", "last_error_s", "When a background job last failed, or 0."),
+        ):
+            gauge = GaugeMetricFamily(metric, description, labels=["name"])
+            for name, job in jobs.items():
+                gauge.add_metric([name], getattr(job, field) or 0)
+            yield gauge

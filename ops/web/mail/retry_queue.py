@@ -1,0 +1,65 @@
+"""Internal: the messages that the relay has refused for now. They wait in files, so that later mail can pass them."""
+
+from __future__ import annotations
+
+import json
+import os
+from contextlib import suppress
+from hashlib import sha256
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from es.durable_files import flush_directory
+from ops.config.directory import write_file_atomically
+from ops.web.mail.relay import Draft, MailError
+
+MESSAGES_MAX: Final = 1_000
+
+
+class OutgoingMessage(NamedTuple):
+    """`created_s` is the time of its last event, and `identity` determines its `Message-ID`."""
+
+    created_s: float
+    identity: tuple[object, ...]
+    draft: Draft
+
+
+class RetryQueue:
+    """Other threads may read `messages`, which has the oldest first."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self.messages: list[OutgoingMessage] = []
+
+    def load(self) -> None:
+        messages = []
+        for path in self._directory.glob("*.json"):
+            with suppress(ValueError):  # after a power cut in `add`, the log still has the message as unsent
+                created_s, identity, draft = json.loads(path.read_bytes())
+                messages.append(OutgoingMessage(created_s, tuple(identity), Draft(*draft)))
+        self.messages = sorted(messages)
+
+    def add(self, message: OutgoingMessage) -> None:
+        """Store a message durably, unless it is queued already. Raises MailError."""
+        if message in self.messages:
+            return
+        if len(self.messages) >= MESSAGES_MAX:
+            raise MailError(f"the relay has refused {MESSAGES_MAX} messages; run `aulario mail test` to see why")
+        path = self._path(message)
+        try:
+            self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            write_file_atomically(path, json.dumps(message))
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
+            flush_directory(self._directory)
+        except OSError as error:
+            raise MailError(f"could not write to {self._directory} ({error.strerror}); check its disk") from None
+        self.messages = [*self.messages, message]
+
+    def discard(self, message: OutgoingMessage) -> None:
+        if message in self.messages:
+            self.messages = [other for other in self.messages if other != message]
+            self._path(message).unlink(missing_ok=True)
+
+    def _path(self, message: OutgoingMessage) -> Path:
+        return self._directory / f"{sha256(repr(message.identity).encode()).hexdigest()[:32]}.json"
