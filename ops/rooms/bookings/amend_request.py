@@ -124,7 +124,7 @@ def amend_request(
         assert current is not None, "the request is confirmed"
         try:
             return CorrectionDraft.from_history(
-                history, _build_amendment_command(base, current[1], values, scope), retry_command
+                history, build_amendment_command(base, current[1], values, scope), retry_command
             )
         except InvalidCorrection as error:
             return CorrectionDraft.from_history(history, base, retry_command, error.text(ENGLISH))
@@ -134,7 +134,7 @@ def amend_request(
     )
 
 
-def _build_amendment_command(
+def build_amendment_command(
     base: CorrectPlacements, booking: BookingState, values: NewValues, scope: CorrectionScope
 ) -> CorrectPlacements:
     """Raise InvalidCorrection or click.UsageError."""

@@ -24,7 +24,7 @@ from nodes.transport.curve import CurveSecurity
 from ops.rooms.bookings.request_aliases import RequestCommand
 from ops.rooms.bookings.request_prompts import resolve_mistake_warning
 from ops.rooms.bookings.similar_names import refuse_similar_name
-from ops.rooms.options.request_options import DayOptions, RequestOptions
+from ops.rooms.options.request_options import DayOptions, RequestOptions, parse_detail_options
 from ops.services.logged_settings import current_configuration, ignored_term_warning
 from ops.services.new_requests import booked_times
 from ops.services.submit import ignored_requirements_warning
@@ -118,6 +118,7 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
       aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2026-10-06 --until 2026-11-24
       aulario request --faculty 1 Workshop 1 0 --when "Oct 12-14 9-17" --detail title=Welding
     """
+    values["details"] = parse_detail_options(values["details"])
     options = RequestOptions(**{name: values[name] for name in RequestOptions._fields})
     days = DayOptions.from_options(values["first"], values["last"], values["on"], whole_term=values["whole_term"])
     if options.program is None:

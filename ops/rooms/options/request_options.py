@@ -71,11 +71,11 @@ class RequestOptions(NamedTuple):
     when: str | None
     weeks: str | None
     group: str | None
-    details: tuple[str, ...]
-    review: bool
-    is_new: bool
-    is_random: bool
+    details: NamedTexts
     transaction_id: str | None
+    review: bool = False
+    is_new: bool = False
+    is_random: bool = False
 
     @property
     def has_requirements(self) -> bool:
@@ -142,7 +142,7 @@ class RequestOptions(NamedTuple):
             group=self.group or "",
             weeks=weeks,
             dates=dates,
-            details=parse_detail_options(self.details),
+            details=self.details,
         )
         if days.first or days.last:
             with suppress(CommandExit):  # without a log on this machine, only the primary checks the days
@@ -151,7 +151,8 @@ class RequestOptions(NamedTuple):
         try:
             return apply_date_range(requirements, calendar, days.first, days.last, whole_term=days.whole_term)
         except InvalidDates as error:
-            raise click.UsageError(str(error)) from None
+            options = [name for name, day in (("--from", days.first), ("--until", days.last)) if day]
+            raise click.UsageError(f"{' and '.join(options) or '--when'}: {error}") from None
 
 
 def _starts_with_time(times_text: str) -> bool:

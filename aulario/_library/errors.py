@@ -1,0 +1,33 @@
+"""Internal: the exceptions of the Python interface."""
+
+
+class Error(Exception):
+    """The base class of Aulario's exceptions."""
+
+
+class InvalidArgument(Error, ValueError):
+    """An argument is wrong, and the message names it. Nothing was sent."""
+
+
+class Unavailable(Error):
+    """The cluster could not be reached, or a key is missing or rejected. This call changed nothing."""
+
+
+class LogUnavailable(Error):
+    """The log on this machine is missing, unreadable or outdated. Nothing was sent."""
+
+
+class Refused(Error):
+    """The cluster does not allow the call, for the reason in `code`, such as CONFLICT. Nothing was changed."""
+
+    def __init__(self, message: str, code: str = "") -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class UnknownOutcome(Error):
+    """The call may have taken effect. It is safe to repeat it with `id`, and with `change_id` if that is not None."""
+
+    def __init__(self, message: str, id: str = "", change_id: str | None = None) -> None:
+        super().__init__(message)
+        self.id, self.change_id = id, change_id

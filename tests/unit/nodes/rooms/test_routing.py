@@ -1,0 +1,54 @@
+"""The key, path and attribution of each caller's messages."""
+
+from dataclasses import replace
+
+import pytest
+
+from nodes.config.cluster import LoggedSettings, single_host_config
+from nodes.rooms.client.routing import Caller, address, key_for_primary
+from nodes.rooms.permissions import why_forbidden
+from nodes.rooms.principals import OPERATOR, REQUESTER, faculty, web
+from nodes.rooms.wire.messages import ReleaseRequest
+from projections.rooms.commands import Answer, Reserve
+from projections.rooms.domain.attribution import COMMAND, Attribution
+
+ANA = Attribution("ana", COMMAND)
+HOLD = Reserve("t", 1, "Science", 1, "Optics", "open", 1, 0)
+
+
+@pytest.fixture
+def config(tmp_path):
+    config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
+    return replace(config, logged=LoggedSettings(True, "ruled", {7: "Added"}, 2, ("ruled",)))
+
+
+@pytest.mark.parametrize(
+    ("caller", "faculty_id", "term", "key"),
+    [
+        (Caller(operator=OPERATOR), 1, "open", None),
+        (Caller(operator=OPERATOR), 1, None, OPERATOR),
+        (Caller(), 1, "ruled", None),
+        (Caller(), 7, "open", OPERATOR),
+        (Caller(web("a")), 1, "open", web("a")),
+    ],
+)
+def test_when_a_request_bypasses_its_faculty(config, caller, faculty_id, term, key):
+    assert key_for_primary(config, caller, faculty_id, term) == key
+
+
+@pytest.mark.parametrize("message", [HOLD, Answer("t", 1, True), ReleaseRequest("t", 1, "done")])
+@pytest.mark.parametrize(
+    ("caller", "role", "attribution"),
+    [
+        (Caller(person=ANA), faculty(1), Attribution()),
+        (Caller(person=ANA), OPERATOR, ANA),
+        (Caller(), OPERATOR, Attribution()),
+        (Caller(web("a"), ANA), faculty(1), ANA._replace(role="faculty:1")),
+        (Caller(web("a"), ANA), REQUESTER, ANA._replace(role="requester")),
+        (Caller(web("a"), ANA, OPERATOR), OPERATOR, ANA._replace(role="operator:local")),
+    ],
+)
+def test_message_names_the_person_wherever_the_servers_permit_it(config, caller, role, attribution, message):
+    key, addressed = address(config, caller, role, message)
+    assert (addressed.attribution or Attribution()) == attribution
+    assert why_forbidden(key, addressed, 1) is None
