@@ -53,6 +53,8 @@ TERM, TODAY = "spring", "2027-03-03"
 NOW_US = int(datetime.fromisoformat(TODAY).replace(tzinfo=UTC).timestamp()) * 1_000_000
 SECTIONS_PER_ROOM = 20
 CLOSED_ROOMS = 60
+NEVER_DECIDED = {"PositionRequest"}
+"""The requests that the primary answers without calling the state machine."""
 VARIANTS = {
     "weekly": "sections for the whole term, at 20 different times",
     "late": "as `weekly`, but imported after the term's start",
@@ -187,7 +189,7 @@ class Campus:
 def check_request_types(cases):
     measured = {type(case.command) for case in cases}
     for request, row in REQUEST_TYPES.items():
-        if (row.command or request) not in measured:
+        if (row.command or request) not in measured and request.__name__ not in NEVER_DECIDED:
             raise click.ClickException(f"no case measures {request.__name__}; add one to Campus.cases")
 
 

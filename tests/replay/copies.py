@@ -146,6 +146,7 @@ def _term_attributes(term):
     by_week = {week: dict(timetable._occupied_slots(rooms)) for week, rooms in timetable._rooms_by_week.items()}
     attributes["timetable._rooms_by_week"] = _without_empty(by_week)
     attributes["timetable._rooms_in_any_week"] = dict(timetable._occupied_slots(timetable._rooms_in_any_week))
+    attributes["timetable._dated_rooms"] = dict(timetable._occupied_slots(timetable._dated_rooms))
     del attributes["timetable._boundaries"]
     return attributes
 

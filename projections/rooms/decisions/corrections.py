@@ -170,6 +170,7 @@ class _CorrectionAttempt:
             )
             raise CorrectionRefused(commands.BAD_FIELD, message)
         free_rooms = self._occupancy_without_affected(closures)
+        vacated_rooms = free_rooms.copy()
         self._keep_rooms(free_rooms)
         self._apply_closures(free_rooms, event, closures)
         for step in requested_changes.steps:
@@ -193,7 +194,7 @@ class _CorrectionAttempt:
             dismissed=self._dismissed_denials(),
         )
         check_event_size(len(msgpack.packb(event)))
-        self._verify_event(event, closures)
+        self._verify_event(event, closures, vacated_rooms)
         return event
 
     def _dismissed_denials(self) -> tuple[TransactionKey, ...]:
@@ -268,8 +269,8 @@ class _CorrectionAttempt:
     def _occupancy_without_affected(self, closures: Iterable[int]) -> FreeRooms:
         """Return the term's occupancy without the affected allocations and closures."""
         free_rooms = FreeRooms(self._term)
-        for key in self._requested_changes.sections:
-            free_rooms.vacate(self._state, key)
+        for key, section in self._requested_changes.sections.items():
+            free_rooms.vacate(self._state, key, section.stored)
         for key, hold in self.displaced_requests.items():
             if hold.term is self._term:
                 free_rooms.vacate_rooms(key, hold.rooms.mask, hold.rooms.hours)
@@ -373,15 +374,13 @@ class _CorrectionAttempt:
         # A limited change without times is refused if it concerns only breaks or weeks outside the term.
         return section.scope != ALWAYS and not DatedTimes(times, hours, self._term.calendar).times
 
-    def _verify_event(self, event: events.Corrected, closures: dict[int, Times]) -> None:
+    def _verify_event(self, event: events.Corrected, closures: dict[int, Times], free_rooms: FreeRooms) -> None:
         """Try the event as replicas will apply it, because they cannot refuse it.
 
         Placements may merge into one that needs its room all week, which is more than each of them needed.
         """
-        new_allocations, free_rooms = (
-            allocations_after(event, self._state.placements),
-            self._occupancy_without_affected(closures),
-        )
+        sections = self._requested_changes.sections
+        new_allocations = allocations_after(event, lambda key: (sections[key].stored.fit, sections[key].original))
         self._check_past_unchanged(event, new_allocations)
         self._apply_closures(free_rooms, event, closures)
         for key, section in self._requested_changes.sections.items():

@@ -39,5 +39,6 @@ def changed_past_day(
         old_times, new_times = old_rooms.get(room, NEVER), new_rooms.get(room, NEVER)
         changed_times += (old_times - new_times, new_times - old_times)
     days = [day for day, _, _ in calendar.occurrences(union(changed_times))]
-    days += [day for day, _, _ in calendar.occurrences(old_past_times) if old.seats_on(day) != new.seats_on(day)]
+    if (old.seats, old.earlier_seats) != (new.seats, new.earlier_seats):
+        days += [day for day, _, _ in calendar.occurrences(old_past_times) if old.seats_on(day) != new.seats_on(day)]
     return min(days, default=None)

@@ -18,7 +18,7 @@ from projections.rooms.policies.best_fit import available_rooms, best_fit
 DATE_SEARCHES_MAX: Final = 5_000
 """Maximum number of single dates for which one correction seeks a room.
 
-The primary sends nothing while it decides, so a longer search could cause a failover.
+The primary answers nobody else while it decides.
 """
 
 

@@ -112,7 +112,7 @@ class AffectedAllocation:
 
     def unmoved_placements(self) -> Placements:
         """Return the placements that no step moves."""
-        return apply_moves(self.placements, [step.move._replace(to=None) for step in self.steps])
+        return apply_moves(self.placements, [Move(step.move.room, None, step.move.times) for step in self.steps])
 
 
 @dataclass(slots=True, eq=False)

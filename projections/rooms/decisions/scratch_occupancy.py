@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from copy import copy
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.events import recorded_requirements_of
+from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import CurrentAllocation, WriteModel, unsplit_rooms
 
@@ -25,6 +27,11 @@ class FreeRooms:
         self.left: defaultdict[TransactionKey, int] = defaultdict(int)
         self.timetable = term.timetable.copy()
         self._term = term
+
+    def copy(self) -> FreeRooms:
+        duplicate = copy(self)
+        duplicate.left, duplicate.timetable = self.left.copy(), self.timetable.copy()
+        return duplicate
 
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
@@ -55,13 +62,14 @@ class FreeRooms:
 
     def free_in_term(self, times: Times, hours: Hours) -> int:
         """Return the rooms that this term does not use at these times, whatever other terms do."""
-        if times == ALWAYS and not hours:
+        if not hours and times == ALWAYS:
             return self.free
         return self.free | self.timetable.free_during(self.effective_times(times, hours))
 
     def take_during(self, rooms: int, times: Times, hours: Hours) -> None:
-        if times != ALWAYS or hours:
-            self.timetable.take_during(rooms, self.effective_times(times, hours))
+        """Mark rooms as occupied. They must be free at these times."""
+        if hours or times != ALWAYS:
+            self.timetable.take_unchecked(rooms, self.effective_times(times, hours))
         self.free &= ~rooms
 
     def vacate_during(self, rooms: int, times: Times, hours: Hours) -> None:
@@ -69,9 +77,9 @@ class FreeRooms:
         is_whole = times == ALWAYS and not hours
         self.free |= rooms if is_whole else self.timetable.vacate_during(rooms, self.effective_times(times, hours))
 
-    def vacate(self, state: WriteModel, taker: TransactionKey) -> None:
-        """Free all rooms of a confirmed allocation."""
-        outcome = state.find_outcome(*taker)
+    def vacate(self, state: WriteModel, taker: TransactionKey, outcome: TransactionOutcome | None = None) -> None:
+        """Free all rooms of a confirmed allocation. Pass its `outcome` if that is at hand."""
+        outcome = outcome or state.find_outcome(*taker)
         assert outcome is not None
         self.vacate_rooms(taker, unsplit_rooms(self._term, taker, outcome).mask, outcome.hours)
         if (split := self._term.split.get(taker)) is not None:

@@ -99,13 +99,13 @@ class Times:
         return bool(self.spans)
 
     def __and__(self, other: Times) -> Times:
-        return _apply_set_operation(self, other, and_)
+        return _apply_set_operation(self.spans, other.spans, and_)
 
     def __or__(self, other: Times) -> Times:
-        return _apply_set_operation(self, other, or_)
+        return _apply_set_operation(self.spans, other.spans, or_)
 
     def __sub__(self, other: Times) -> Times:
-        return _apply_set_operation(self, other, _subtract_weeks)
+        return _apply_set_operation(self.spans, other.spans, _subtract_weeks)
 
     def overlaps(self, other: Times) -> bool:
         return any(other.weeks_during(start, end) & weeks for start, end, weeks in self.spans)
@@ -151,7 +151,9 @@ def _periods_of(all_spans: tuple[Span, ...]) -> tuple[Period, ...]:
 
 
 @lru_cache(maxsize=4_096)  # the sections that one correction moves have few distinct times
-def _apply_set_operation(left: Times, right: Times, operation: Callable[[Weeks, Weeks], Weeks]) -> Times:
+def _apply_set_operation(
+    left: tuple[Span, ...], right: tuple[Span, ...], operation: Callable[[Weeks, Weeks], Weeks]
+) -> Times:
     left_changes, right_changes = _weeks_by_boundary(left), _weeks_by_boundary(right)
     spans, left_weeks, right_weeks = [], 0, 0
     for start, end in pairwise(sorted(left_changes.keys() | right_changes.keys())):
@@ -160,9 +162,9 @@ def _apply_set_operation(left: Times, right: Times, operation: Callable[[Weeks, 
     return Times(_merge_spans(spans))
 
 
-def _weeks_by_boundary(times: Times) -> dict[int, Weeks]:
+def _weeks_by_boundary(spans: tuple[Span, ...]) -> dict[int, Weeks]:
     """Map each slot at which a span starts or ends to the weeks that apply from then on."""
-    return {end: 0 for _, end, _ in times.spans} | {start: weeks for start, _, weeks in times.spans}
+    return {end: 0 for _, end, _ in spans} | {start: weeks for start, _, weeks in spans}
 
 
 def _subtract_weeks(weeks: Weeks, excluded_weeks: Weeks) -> Weeks:

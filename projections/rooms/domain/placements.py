@@ -7,6 +7,7 @@ from the events alone. Changing them would change the meaning of stored logs.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 from itertools import pairwise
 from typing import Any, NamedTuple, TypeAlias
 
@@ -67,6 +68,7 @@ def selection_of(catalog: Catalog, placements: Iterable[Placement]) -> Selection
     return tuple(classrooms), tuple(labs), tuple(mobile_labs)
 
 
+@lru_cache(maxsize=1_024)  # the sections that one correction moves have few distinct times
 def whole_meetings(hours: Hours, times: Times) -> Times:
     """Return the meetings of a request that overlap `times`. A request without hours is divided at any time."""
     if not hours:
@@ -91,10 +93,10 @@ def move_during(placements: Placements, hours: Hours, room: int | None, to: int 
     affected_times = Times.of(hours) if times == ALWAYS else whole_meetings(hours, times)
     if room is None:
         return Move(None, to, affected_times)
-    _, placed_times, as_lab = next(
-        (placement for placement in placements if placement.room == room), Placement(room, NEVER)
-    )
-    return Move(room, to, affected_times if placed_times == affected_times else affected_times & placed_times, as_lab)
+    for placed_room, placed_times, as_lab in placements:
+        if placed_room == room:
+            return Move(room, to, affected_times & placed_times, as_lab)
+    return Move(room, to, NEVER)
 
 
 def apply_moves(placements: Placements, moves: Sequence[Move]) -> Placements:
@@ -102,7 +104,7 @@ def apply_moves(placements: Placements, moves: Sequence[Move]) -> Placements:
     rooms = {placement.room: placement for placement in placements}
     for room, _, times, _ in moves:
         if room is not None:
-            rooms[room] = rooms[room]._replace(times=rooms[room].times - times)
+            rooms[room] = Placement(room, rooms[room].times - times, rooms[room].as_lab)
     rooms = {room: placement for room, placement in rooms.items() if placement.times}
     for _, destination, times, as_lab in moves:
         if destination is not None:

@@ -279,10 +279,12 @@ def times_within_term(calendar: TermCalendar | None, times: Times, class_days_on
     """Return the part of `times` that takes effect: that within the term and, optionally, outside its breaks."""
     if calendar is None:
         return times
-    return _on_days(times, calendar.class_days if class_days_only else calendar.term_days)
+    return _on_days(times.spans, calendar.class_days if class_days_only else calendar.term_days)
 
 
-_on_days: Final = lru_cache(maxsize=8_192)(Times.on_days)
+@lru_cache(maxsize=8_192)  # plain tuples are much faster to hash than `Times`
+def _on_days(spans: tuple[Span, ...], weeks_by_day: tuple[Weeks, ...]) -> Times:
+    return Times(spans).on_days(weeks_by_day)
 
 
 def requested_times(calendar: TermCalendar | None, hours: Hours) -> Times:
@@ -292,6 +294,6 @@ def requested_times(calendar: TermCalendar | None, hours: Hours) -> Times:
     return _hours_on_days(hours, calendar.class_days if is_weekly(hours) else calendar.term_days)
 
 
-@lru_cache(maxsize=8_192)  # unlike `_on_days`, it has plain tuples as keys, which are much faster to hash
+@lru_cache(maxsize=8_192)
 def _hours_on_days(hours: Hours, weeks_by_day: tuple[Weeks, ...]) -> Times:
     return Times.of(hours).on_days(weeks_by_day)

@@ -22,7 +22,6 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALL_WEEKS, Span, Times
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
-from projections.rooms.state.allocation_index import merge_room_masks
 
 
 @lru_cache(maxsize=4_096)
@@ -32,6 +31,11 @@ def _boundaries_of(hours: Hours) -> int:
     for start, end in meetings(hours):
         boundaries |= 1 << start | 1 << end
     return boundaries
+
+
+@lru_cache(maxsize=2_048)
+def _boundaries_of_spans(spans: tuple[Span, ...]) -> int:
+    return _boundaries_of(tuple(slot for span in spans for slot in span[:2]))
 
 
 def _interval_at(slot: int, boundaries: int) -> int:
@@ -49,6 +53,12 @@ def _intervals_during(hours: Hours, boundaries: int) -> tuple[int, ...]:
     return tuple(intervals)
 
 
+@lru_cache(maxsize=2_048)
+def _dated_intervals(spans: tuple[Span, ...], boundaries: int) -> tuple[tuple[Weeks, tuple[int, ...]], ...]:
+    """Return the weeks of each span, and the intervals that overlap it."""
+    return tuple((weeks, _intervals_during((start, end), boundaries)) for start, end, weeks in spans)
+
+
 def _slots_in(slot_mask: int, first: int) -> Sequence[int]:
     """Return the slots of a bitmask whose lowest bit stands for the slot `first`."""
     if not slot_mask & slot_mask + 1:  # with irregular meeting times, every slot soon becomes a boundary
@@ -60,16 +70,16 @@ class Timetable:
     """The occupancy, in five-minute slots, of the rooms that are allocated by the hour.
 
     `rooms` is the bitmask of all such rooms. Weekly meetings, and requests for some weeks of a term without dates, are
-    indexed by interval. Everything else is stored as the spans in which it takes effect under `calendar`.
+    indexed by week. Everything else is dated: it is stored with the weeks in which it takes effect under `calendar`.
 
-    The starts and ends of the indexed meetings divide the week into intervals, each identified by its first slot. Most
+    The starts and ends of the entries divide the week into intervals, each identified by its first slot. Most
     sections share their times with others, so a booking covers about a tenth as many intervals as slots.
     """
 
     __slots__ = (
         "_allocation_counts",
         "_boundaries",
-        "_rooms_by_span",
+        "_dated_rooms",
         "_rooms_by_week",
         "_rooms_in_any_week",
         "calendar",
@@ -79,14 +89,14 @@ class Timetable:
     def __init__(self, calendar: TermCalendar | None = None) -> None:
         self.rooms = 0
         self.calendar = calendar
-        self._rooms_by_span: dict[int, dict[Span, int]] = {}
-        """The occupied rooms by weekday and span."""
+        self._dated_rooms: dict[int, dict[Weeks, int]] = {}
+        """The rooms that dated entries occupy, by interval and set of weeks."""
         self._rooms_by_week: defaultdict[Weeks, dict[int, int]] = defaultdict(dict)
         """The occupied rooms by week and interval. Week 0 holds the allocations that apply every week."""
         self._rooms_in_any_week: dict[int, int] = {}
         """The union of all individual weeks by interval, which speeds up requests that need every week."""
         self._boundaries = 1
-        """A bitmask of slot 0 and of the slots at which an indexed meeting begins or ends, or once did."""
+        """A bitmask of slot 0 and of the slots at which an entry begins or ends, or once did."""
         self._allocation_counts: Counter[int] = Counter()
         """The number of allocations of each single room, keyed by position (bits would collide in the hash table)."""
 
@@ -94,7 +104,7 @@ class Timetable:
         """Return the bitmask of the rooms allocated by the hour that are free at all of the given times."""
         if not self._is_indexed(hours):
             return self.free_during(requested_times(self.calendar, hours))
-        occupied_rooms = self._rooms_in_spans(requested_times(self.calendar, hours)) if self._rooms_by_span else 0
+        occupied_rooms = self._rooms_in_spans(requested_times(self.calendar, hours)) if self._dated_rooms else 0
         weeks = weeks_in(hours)
         by_week = map(self._rooms_by_week.get, each_week(weeks)) if weeks else (self._rooms_in_any_week,)
         for by_interval in (self._rooms_by_week.get(0), *by_week):
@@ -108,30 +118,34 @@ class Timetable:
         `term_calendar.times_within_term`.
         """
         occupied_rooms = self._rooms_in_spans(times)
-        for start, end, weeks in times.spans:
-            class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[start // SLOTS_A_DAY]
-            for week, by_interval in self._rooms_by_week.items():
+        for week, by_interval in self._rooms_by_week.items():
+            for weeks, intervals in _dated_intervals(times.spans, self._boundaries):
+                day = intervals[-1] // SLOTS_A_DAY  # only an empty interval can begin on an earlier day
+                class_weeks = ALL_WEEKS if self.calendar is None else self.calendar.class_days[day]
                 if (week or class_weeks) & weeks:
-                    for interval in _intervals_during((start, end), self._boundaries):
+                    for interval in intervals:
                         occupied_rooms |= by_interval.get(interval, 0)
         return self.rooms & ~occupied_rooms
 
     def _rooms_in_spans(self, times: Times) -> int:
         """Return the rooms that are occupied at `times` by the entries that are not indexed."""
         occupied_rooms = 0
-        for start, end, weeks in times.spans:
-            for (first, last, span_weeks), rooms in self._rooms_by_span.get(start // SLOTS_A_DAY, {}).items():
-                if first < end and start < last and span_weeks & weeks:
-                    occupied_rooms |= rooms
+        for weeks, intervals in _dated_intervals(times.spans, self._boundaries):
+            for interval in intervals:
+                if interval in self._dated_rooms:
+                    for occupied_weeks, rooms in self._dated_rooms[interval].items():
+                        if occupied_weeks & weeks:
+                            occupied_rooms |= rooms
         return occupied_rooms
 
     def taken_throughout(self, span: Span) -> int:
         """Return rooms that one booking occupies at some time of `span` in each of its weeks."""
         start, end, weeks = span
         day, occupied_rooms = start // SLOTS_A_DAY, 0
-        for (first, last, span_weeks), rooms in self._rooms_by_span.get(day, {}).items():
-            if not weeks & ~span_weeks and first < end and start < last:
-                occupied_rooms |= rooms
+        for interval in _intervals_during((start, end), self._boundaries):
+            for occupied_weeks, rooms in self._dated_rooms.get(interval, {}).items():
+                if not weeks & ~occupied_weeks:
+                    occupied_rooms |= rooms
         if self.calendar is None or not weeks & ~self.calendar.class_days[day]:
             weekly = self._rooms_by_week.get(0, {})
             for interval in _intervals_during((start, end), self._boundaries):
@@ -141,24 +155,34 @@ class Timetable:
     def take_during(self, rooms: int, times: Times) -> None:
         """Add a placement or a closure, asserting that none of its rooms is occupied at these times."""
         assert not rooms & self.rooms & ~self.free_during(times), "a room is granted twice at the same hour"
+        self.take_unchecked(rooms, times)
+
+    def take_unchecked(self, rooms: int, times: Times) -> None:
+        """Like `take_during`, for rooms that the caller has found free."""
         self._occupy_spans(rooms, times)
         self._increment_allocations(rooms)
 
     def _occupy_spans(self, rooms: int, times: Times) -> None:
-        for span in times.spans if rooms else ():
-            by_span = self._rooms_by_span.setdefault(span[0] // SLOTS_A_DAY, {})
-            by_span[span] = by_span.get(span, 0) | rooms
+        if not rooms:
+            return
+        if new_boundaries := _boundaries_of_spans(times.spans) & ~self._boundaries:
+            self._split_intervals(new_boundaries)
+        for weeks, intervals in _dated_intervals(times.spans, self._boundaries):
+            for interval in intervals:
+                by_weeks = self._dated_rooms.setdefault(interval, {})
+                by_weeks[weeks] = by_weeks.get(weeks, 0) | rooms
 
     def vacate_during(self, rooms: int, times: Times) -> int:
         """Remove what `take_during` added, and return those of its rooms that have no other allocation."""
-        for span in times.spans if rooms else ():
-            by_span = self._rooms_by_span[day := span[0] // SLOTS_A_DAY]
-            assert by_span[span] & rooms == rooms, "an allocation released a room that it does not have"
-            by_span[span] ^= rooms
-            if not by_span[span]:
-                del by_span[span]
-            if not by_span:
-                del self._rooms_by_span[day]
+        for weeks, intervals in _dated_intervals(times.spans, self._boundaries) if rooms else ():
+            for interval in intervals:
+                by_weeks = self._dated_rooms[interval]
+                assert by_weeks[weeks] & rooms == rooms, "an allocation released a room that it does not have"
+                by_weeks[weeks] ^= rooms
+                if not by_weeks[weeks]:
+                    del by_weeks[weeks]
+                if not by_weeks:
+                    del self._dated_rooms[interval]
         return self._decrement_allocations(rooms)
 
     def _is_indexed(self, hours: Hours) -> bool:
@@ -197,6 +221,7 @@ class Timetable:
         """
         timetable, conflicts = Timetable(calendar), 0
         timetable.rooms, timetable._allocation_counts = self.rooms, self._allocation_counts.copy()
+        timetable._boundaries = self._boundaries
         unindexed = list(placements)
         for rooms, hours in allocations:
             if timetable._is_indexed(hours):
@@ -204,14 +229,9 @@ class Timetable:
                 timetable._occupy_intervals(rooms, hours)
             else:
                 unindexed.append((rooms, requested_times(calendar, hours)))
-        masks_by_span = defaultdict[Span, list[int]](list)
         for rooms, times in unindexed:
-            for span in times.spans:
-                masks_by_span[span].append(rooms)
-        for span, masks in masks_by_span.items():
-            for rooms in merge_room_masks(masks):
-                conflicts |= rooms & ~timetable.free_during(Times((span,)))
-                timetable._occupy_spans(rooms, Times((span,)))
+            conflicts |= rooms & ~timetable.free_during(times)
+            timetable._occupy_spans(rooms, times)
         return timetable, conflicts
 
     def _split_intervals(self, new_boundaries: int) -> None:
@@ -221,6 +241,8 @@ class Timetable:
             for by_interval in (*self._rooms_by_week.values(), self._rooms_in_any_week):
                 if old_interval in by_interval:
                     by_interval[slot] = by_interval[old_interval]
+            if old_interval in self._dated_rooms:
+                self._dated_rooms[slot] = self._dated_rooms[old_interval].copy()
         self._boundaries |= new_boundaries
 
     def vacate_rooms(self, rooms: int, hours: Hours) -> int:
@@ -261,7 +283,7 @@ class Timetable:
     def copy(self) -> Timetable:
         """Return an independent copy for trying out changes."""
         duplicate = Timetable(self.calendar)
-        duplicate._rooms_by_span = {day: by_span.copy() for day, by_span in self._rooms_by_span.items()}
+        duplicate._dated_rooms = {interval: by_weeks.copy() for interval, by_weeks in self._dated_rooms.items()}
         duplicate.rooms, duplicate._rooms_in_any_week, duplicate._allocation_counts = (
             self.rooms,
             self._rooms_in_any_week.copy(),

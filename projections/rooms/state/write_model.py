@@ -620,7 +620,9 @@ def _unpack_catalog(packed: bytes) -> Catalog:
 
 def placements_of(outcome: TransactionOutcome, split: SplitAllocation | None) -> Placements:
     """Return all placements of an allocation, given those that cover only some of its times."""
-    partial_placements = {} if split is None else {placement.room: placement for placement in split.placements}
+    if split is None:
+        return initial_placements(outcome.rooms, outcome.hours)
+    partial_placements = {placement.room: placement for placement in split.placements}
     return tuple(
         partial_placements.get(placement.room, placement)
         for placement in initial_placements(outcome.rooms, outcome.hours)
@@ -629,7 +631,8 @@ def placements_of(outcome: TransactionOutcome, split: SplitAllocation | None) ->
 
 def _divide_placements(term: Term, placements: Placements, hours: Hours) -> tuple[RoomSet, SplitAllocation]:
     """Return the rooms that an allocation has at all its times, and its other placements."""
-    full_placements = [placement for placement in placements if placement.times == Times.of(hours)]
+    all_times = Times.of(hours)
+    full_placements = [placement for placement in placements if placement.times == all_times]
     partial_placements = tuple(placement for placement in placements if placement not in full_placements)
     rooms = build_room_set(term, *selection_of(term.catalog, full_placements), hours)
     return rooms, SplitAllocation(partial_placements, is_weekly(hours))
