@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial, update_wrapper
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 import click
 from click.core import ParameterSource
@@ -153,6 +153,11 @@ def query_longest_log(
         return result
 
     with select_log_source(cluster, quiet=quiet, choose=choose) as source:
+        # A command that changes something queries the request history several times: to plan, and for the effects.
+        if quiet and at is None and show is None and hasattr(projection, "zone"):
+            from ops.log.kept_history import load_history  # slow to import
+
+            return call_in_child_process(source.data_dir, partial(read, cast(_Projection, load_history(source))))
         return call_in_child_process(source.data_dir, read_log)
 
 

@@ -7,7 +7,7 @@ A damaged log can kill its reader, so commands and pages call these functions in
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, TypeVar
@@ -17,7 +17,7 @@ import click
 from es.codec import Batch
 from es.errors import LogDamaged, LogMissing
 from es.log.lmdb_log import DATA_FILE, LmdbLog, has_log
-from es.log.snapshot import Projection, SnapshotUnusable, restore
+from es.log.snapshot import Projection, Snapshot, SnapshotUnusable, restore
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.directory import config_in_force, config_path
@@ -115,18 +115,34 @@ def replay_committed_events(
 
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
-    if hasattr(projection, "zone"):  # the request history, which is slow to import
-        projection.zone = display_zone()
+    apply_updates(projection, read_updates(data_dir, projection, held, at))
+    return projection
+
+
+def read_updates(
+    data_dir: Path, projection: Projection, held: int = 0, at: LogPoint | None = None
+) -> Iterator[Snapshot | Batch]:
+    """Yield the batches that a read model lacks, preceded by the server's snapshot if the read model is empty."""
     with open_log_readonly(data_dir) as log:
         check_backup_is_complete(data_dir, log)
-        end_seq = last_seq_to_read(log, held, at)
-        with suppress(SnapshotUnusable):
-            snapshot = SnapshotFiles(data_dir, ()).read(projection)
-            if snapshot.seq <= end_seq and snapshot.belongs_to(log):
-                restore(projection, snapshot)
-        for batch in read_batches_until(log, projection.seq + 1, end_seq):
-            projection.apply(batch)
-    return projection
+        seq, end_seq = projection.seq, last_seq_to_read(log, held, at)
+        if not seq:
+            with suppress(SnapshotUnusable):
+                snapshot = SnapshotFiles(data_dir, ()).read(projection)
+                if snapshot.seq <= end_seq and snapshot.belongs_to(log):
+                    seq = snapshot.seq
+                    yield snapshot
+        yield from read_batches_until(log, seq + 1, end_seq)
+
+
+def apply_updates(projection: Projection, updates: Iterable[Snapshot | Batch]) -> None:
+    if hasattr(projection, "zone"):  # the request history, which is slow to import
+        projection.zone = display_zone()
+    for update in updates:
+        if isinstance(update, Snapshot):
+            restore(projection, update)
+        else:
+            projection.apply(update)
 
 
 def last_seq_to_read(log: LmdbLog, held: int = 0, log_point: LogPoint | None = None) -> int:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack
 from itertools import groupby
 from typing import Final
 
@@ -12,7 +11,7 @@ import zmq
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals, wire
 from nodes.rooms.clients.interrupts import defer_interrupts, interruptible
-from nodes.rooms.clients.operator_client import ROUND_US
+from nodes.rooms.clients.operator_client import ROUND_US, payload_of
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import RegistrarAnswer, RegistrarRequest, ReinstateRequest, ReleaseRequest, Res
 from nodes.rooms.wire.older_releases import too_old_refusal
@@ -39,22 +38,38 @@ def split_into_batches(
         yield key, list(batch.values())
 
 
-def send_batch(
-    config: ClusterConfig, security: sockets.SocketSecurity, batch: Sequence[RegistrarRequest]
-) -> dict[str, RegistrarAnswer]:
-    """Send messages once to every server, and return the primary's answers by transaction id. Some may be missing."""
-    unanswered = {message.transaction_id: message for message in batch}
-    answers: dict[str, RegistrarAnswer] = {}
-    encoded = [wire.encode(message, Encoding.MSGPACK) for message in batch]
-    poller = zmq.Poller()
-    with defer_interrupts(), sockets.context() as context, ExitStack() as stack:
-        for server in config.servers:
-            socket = sockets.connect_pipelined_dealer(
-                context, server.requests, principals.server(server.name), security
-            )
-            poller.register(stack.enter_context(socket), zmq.POLLIN)
-            for payload in pack_payloads(encoded, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX):
-                sockets.send_parts(socket, b"", payload)
+class BatchConnection:
+    """Send batches to every server until one answers as the primary, and then only on the connection to that one."""
+
+    def __init__(self, config: ClusterConfig, security: sockets.SocketSecurity) -> None:
+        self._config, self._security = config, security
+        self._context = sockets.context()
+        self._sockets: list[sockets.Socket] = []
+
+    def send(self, batch: Sequence[RegistrarRequest]) -> dict[str, RegistrarAnswer]:
+        """Send messages once, and return the primary's answers by transaction id. Some may be missing."""
+        if len(batch) == 1:
+            payloads = [payload_of(batch[0])]
+        else:
+            encoded = [wire.encode(message, Encoding.MSGPACK) for message in batch]
+            payloads = list(pack_payloads(encoded, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX))
+        with defer_interrupts():
+            for server in () if self._sockets else self._config.servers:
+                peer = principals.server(server.name)
+                self._sockets.append(
+                    sockets.connect_pipelined_dealer(self._context, server.requests, peer, self._security)
+                )
+            for socket in self._sockets:
+                for payload in payloads:
+                    sockets.send_parts(socket, b"", payload)
+            return self._receive_answers(batch)
+
+    def _receive_answers(self, batch: Sequence[RegistrarRequest]) -> dict[str, RegistrarAnswer]:
+        unanswered = {message.transaction_id: message for message in batch}
+        answers: dict[str, RegistrarAnswer] = {}
+        poller = zmq.Poller()
+        for socket in self._sockets:
+            poller.register(socket, zmq.POLLIN)
         while unanswered:
             with interruptible():
                 ready = poller.poll(ROUND_US // 1_000)
@@ -68,4 +83,16 @@ def send_batch(
                 if reply.transaction_id in unanswered and not too_old_refusal(unanswered[reply.transaction_id], reply):
                     answers[reply.transaction_id] = reply
                     del unanswered[reply.transaction_id]
-    return answers
+        self._disconnect(keep=None if unanswered else socket)
+        return answers
+
+    def _disconnect(self, keep: sockets.Socket | None = None) -> None:
+        for socket in self._sockets:
+            if socket is not keep:
+                socket.close()
+        self._sockets = [] if keep is None else [keep]
+
+    def close(self) -> None:
+        with defer_interrupts():
+            self._disconnect()
+            self._context.term()

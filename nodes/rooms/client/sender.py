@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from itertools import groupby
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, overload
 
 from nodes.config.cluster import CURVE, ClusterConfig
@@ -113,17 +115,21 @@ class Sender:
 
         Consecutive releases, and consecutive reinstatements, travel together and must not depend on each other.
         """
-        from nodes.rooms.client.batches import send_batch, split_into_batches
+        from nodes.rooms.client.batches import BatchConnection, split_into_batches
 
         addressed = (address(self.config, self.caller, role, message) for message, role in messages)
-        for key, batch in split_into_batches(addressed):
-            answers = send_batch(self.config, self.security(key), batch) if len(batch) > 1 else {}
-            for message in batch:
-                answer = answers.get(message.transaction_id) or self.send(message, key)
-                if isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE):
-                    yield answer._replace(status=UNKNOWN) if len(batch) > 1 else answer  # the batch may have arrived
-                    return
-                yield answer
+        for key, batches in groupby(split_into_batches(addressed), itemgetter(0)):
+            with closing(BatchConnection(self.config, self.security(key))) as connection:
+                for number, (_, batch) in enumerate(batches):
+                    # For a lone message, `send` can report that it certainly did not arrive.
+                    is_batched = number > 0 or len(batch) > 1
+                    answers = connection.send(batch) if is_batched else {}
+                    for message in batch:
+                        answer = answers.get(message.transaction_id) or self.send(message, key)
+                        if isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE):
+                            yield answer._replace(status=UNKNOWN) if is_batched else answer
+                            return
+                        yield answer
 
     def submit(self, faculty_id: int, request: ProgramRequest) -> Future[Res]:
         """Request rooms on the open connection, without waiting."""

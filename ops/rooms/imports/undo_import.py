@@ -3,25 +3,24 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
+from typing import NamedTuple
 
 import click
 
 from es.replication.fold import Fold
-from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import Res
 from ops.log.most_recent_log import query_current_log
 from ops.rooms.bookings.request_prompts import ask_yes_no
 from ops.rooms.correction_submission import ENGLISH, dry_run_option
 from ops.rooms.operator_requests import as_option
 from ops.services.effect_records import meeting_texts
 from ops.services.imports.import_undo import UndoPlan, plan_undo
-from ops.services.server_requests import is_unanswered
+from ops.services.imports.undo_sending import UndoIncomplete, UndoSender, build_stop_request, has_import_continued
 from ops.terminal.exit_codes import OK, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command
 from ops.terminal.output import JSON, TABLE, format_count, format_timestamp, output_option, print_rows, printable_text
@@ -30,7 +29,6 @@ from ops.terminal.time_zone import current_moment
 from ops.terminal.wrapping import echo
 from ops.text.actors import person_in_words
 from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
-from projections.rooms.commands import UNAVAILABLE
 from projections.rooms.domain.moment import Moment
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.import_changes import (
@@ -74,13 +72,9 @@ def undo_import(
       aulario undo-import --dry-run --dir cluster
       aulario undo-import 1532 --yes
     """
-    config = cluster.load_configuration()
-    find_import = partial(_find_import, which=which, now=current_moment(), is_whole_term=is_whole_term)
-    imported, title = query_current_log(cluster, RequestHistory(), find_import)
-    if principal.kind != "operator" and any(principal != principals.faculty(owner) for owner in imported.faculty_ids):
-        raise CommandExit(f"{principal} may not change all bookings of this import; undo it as an operator", REFUSED)
-    planner = partial(plan_undo, imported=imported, actors=dict.fromkeys(imported.faculty_ids, str(principal)))
-    plan = query_current_log(cluster, Fold([create_configured_machine(config)]), planner)
+    make_preview = partial(_preview_undo, cluster, principal, is_whole_term)
+    preview = make_preview(which)
+    imported, title, _, plan = preview
     echo(printable_text(title), err=True)
     changes = plan.all_changes()
     if kept := kept_meetings_in_words(changes, ENGLISH):
@@ -98,7 +92,10 @@ def undo_import(
             raise click.Abort
         flags = "--yes", "--whole-term" if is_whole_term else "", cluster.cluster_flag
         retry_command = pasteable_command("undo-import", [imported.import_id], *flags)
-        refused = _send_undo_steps(config, plan, imported.import_id, principal, retry_command)
+        try:
+            plan, refused = _stop_and_undo(cluster, preview, make_preview)
+        except UndoIncomplete as error:
+            raise CommandExit(f"the undo is incomplete: {error}; continue with {retry_command}", UNREACHABLE) from None
         changes = plan.all_changes(refused)
         _print_changes(changes if yes else refused, output)
         undone = sum(change.obstacle is None for change in changes)
@@ -106,10 +103,27 @@ def undo_import(
     raise click.exceptions.Exit(REFUSED if any(change.obstacle for change in changes) else OK)
 
 
+class _Preview(NamedTuple):
+    imported: ImportChanges
+    title: str
+    seq: int
+    plan: UndoPlan
+
+
+def _preview_undo(cluster: ClusterOptions, principal: Principal, is_whole_term: bool, which: str | None) -> _Preview:
+    find_import = partial(_find_import, which=which, now=current_moment(), is_whole_term=is_whole_term)
+    imported, title, seq = query_current_log(cluster, RequestHistory(), find_import)
+    if principal.kind != "operator" and any(principal != principals.faculty(owner) for owner in imported.faculty_ids):
+        raise CommandExit(f"{principal} may not change all bookings of this import; undo it as an operator", REFUSED)
+    planner = partial(plan_undo, imported=imported, actors=dict.fromkeys(imported.faculty_ids, str(principal)))
+    state = Fold([create_configured_machine(cluster.load_configuration())])
+    return _Preview(imported, title, seq, query_current_log(cluster, state, planner))
+
+
 def _find_import(
     history: RequestHistory, which: str | None, now: Moment, is_whole_term: bool
-) -> tuple[ImportChanges, str]:
-    """Return an import's changes, and a line that identifies it. Raises CommandExit."""
+) -> tuple[ImportChanges, str, int]:
+    """Return an import's changes, a line that identifies it, and the history's last event. Raises CommandExit."""
     import_id = last_import(history) if which is None else which
     if which is not None and which.isdecimal():
         import_id = import_of_event(history, int(which))
@@ -124,24 +138,26 @@ def _find_import(
         person_in_words(history, imported.first_seq, ENGLISH),
         format_timestamp(history.ts_us(imported.first_seq)),
     )
-    return imported, f"import {import_id} into term {imported.term}, {moment}" + (f", by {person}" if person else "")
+    title = f"import {import_id} into term {imported.term}, {moment}" + (f", by {person}" if person else "")
+    return imported, title, history.seq
 
 
-def _send_undo_steps(
-    config: ClusterConfig, plan: UndoPlan, import_id: str, principal: Principal, retry_command: str
-) -> list[ImportChange]:
-    """Send the steps, and return the changes that the servers refused. Raises CommandExit."""
-    refused = []
-    answers = Sender(config).send_all((step.request(import_id), principal) for step in plan.steps)
+def _stop_and_undo(
+    cluster: ClusterOptions, preview: _Preview, make_preview: Callable[[str], _Preview]
+) -> tuple[UndoPlan, list[ImportChange]]:
+    """Return the plan that was sent, and the changes that the servers refused. Raises UndoIncomplete."""
+    plan, import_id = preview.plan, preview.imported.import_id
+    sender = UndoSender(Sender(cluster.load_configuration()))
+    # The log is read again, so as not to stop another import that began while the user was reading the preview.
+    find_stop = partial(build_stop_request, imported=preview.imported, plan=plan)
+    if stop := query_current_log(cluster, RequestHistory(), find_stop):
+        sender.stop_import(*stop)
+    has_continued = partial(has_import_continued, import_id=import_id, after_seq=preview.seq)
+    if query_current_log(cluster, RequestHistory(), has_continued):
+        echo("note: the import was still sending; it was stopped, and its later changes are undone too", err=True)
+        plan = make_preview(import_id).plan
     with progress_reporter("undoing changes") as report:
-        for number, (step, answer) in enumerate(zip(plan.steps, answers, strict=True)):
-            report(number, len(plan.steps))
-            if isinstance(answer, Res) and (is_unanswered(answer) or answer.status == UNAVAILABLE):
-                raise CommandExit(
-                    f"the undo is incomplete: {answer.reason}; continue with {retry_command}", UNREACHABLE
-                )
-            refused += step.refused_changes(answer)
-    return refused
+        return plan, sender.send_steps(plan, import_id, report)
 
 
 def _print_changes(changes: Sequence[ImportChange], output: str) -> None:

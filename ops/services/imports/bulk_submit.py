@@ -69,7 +69,7 @@ class ImportRefused(CommandExit):
 
     def __init__(self, response: Res) -> None:
         self.response = response
-        reason = "a later import for this term has replaced this one; check its results before sending this list again"
+        reason = "a later import or an undo has stopped this import; check the term before sending this list again"
         super().__init__(reason if response.code == SUPERSEDED else response.reason or response.status, REFUSED)
 
 

@@ -48,6 +48,7 @@ TOO_MANY: Final = "TOO_MANY"
 CHANGED: Final = "CHANGED"
 """A code used only by the pages, for a form that displayed allocations that have changed since."""
 
+_T = TypeVar("_T")
 Result = TypeVar("Result", bound=RegistrarAnswer | Proposal | None)
 
 
@@ -156,7 +157,7 @@ class CommandSender:
 
         def start_request() -> asyncio.Future[Res]:
             if sender.direct is None:
-                return _start_thread(partial(sender.request_rooms, faculty_id, request))
+                return start_thread(partial(sender.request_rooms, faculty_id, request))
             return asyncio.wrap_future(sender.submit(faculty_id, request))
 
         return await self._send_unless_in_flight((sender.caller, faculty_id, request), start_request, on_start)
@@ -194,7 +195,7 @@ class CommandSender:
         wait_s: float,
     ) -> ServerAnswer | None:
         sender = self._sender_for(person)
-        start = partial(_start_thread, lambda: sender.send(request, role))
+        start = partial(start_thread, lambda: sender.send(request, role))
         answer = await self._send_unless_in_flight((sender.caller, role, request), start, on_start, wait_s)
         if isinstance(answer, RegistrarAnswer) and answer.receipt is not None:
             await self._follower.wait_for_seq(answer.receipt.seq)  # so that the next page shows the change
@@ -232,8 +233,8 @@ class CommandSender:
         return sender_for_user(self._config, self._follower, person, self._allow_list)
 
 
-def _start_thread(send: Callable[[], Result]) -> asyncio.Future[Result]:
-    answer: Future[Result] = Future()
+def start_thread(send: Callable[[], _T]) -> asyncio.Future[_T]:
+    answer: Future[_T] = Future()
 
     def send_and_set_result() -> None:
         try:

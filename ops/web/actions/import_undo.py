@@ -2,30 +2,24 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable
-from functools import cache, partial
-from itertools import groupby, islice
-from typing import Final
+from dataclasses import dataclass
+from functools import partial
 
 from starlette.concurrency import run_in_threadpool
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.principals import principal
-from nodes.rooms.wire.schema import Res
-from ops.services.imports.import_undo import UndoPlan, UndoStep, plan_undo
+from ops.services.imports.import_undo import UndoPlan, plan_undo
+from ops.services.imports.undo_sending import UndoIncomplete, UndoSender, build_stop_request, has_import_continued
 from ops.terminal.time_zone import current_moment
-from ops.web.actions.commands import CommandSender
+from ops.web.actions.commands import sender_for_user, start_thread
 from ops.web.actions.dry_runs import call_with_state_in_child
 from ops.web.actions.permissions import principal_for_faculty
 from ops.web.authentication import SignedInUser
 from ops.web.forked_workers import ForkedWorkerPool
-from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
+from ops.web.live.log_follower import LogFollower
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.import_changes import ImportChange, ImportChanges, import_changes
 from projections.rooms.queries.undo import UndoRefused
-
-STEPS_AT_ONCE: Final = 8
 
 
 async def read_import_changes(
@@ -59,22 +53,51 @@ async def preview_undo(
     return await run_in_threadpool(call_with_state_in_child, config, history.head, planner)
 
 
-async def send_undo(
-    sender: CommandSender, plan: UndoPlan, import_id: str, on_start: Callable[[], None], person: SignedInUser | None
-) -> list[ImportChange] | None:
-    """Send a plan's steps, and return the outcome of every change. Return None if the servers stopped answering."""
-    record_once, refused = cache(on_start), list[ImportChange]()
+@dataclass
+class UndoJob:
+    """An undo that a user has confirmed. `planned_seq` is the history's last event before the undo was planned."""
 
-    async def send_step(step: UndoStep) -> bool:
-        answer = await sender.send_admin_command(
-            principal(step.command.actor), step.request(import_id), record_once, person
-        )
-        refused.extend(step.refused_changes(answer))
-        return answer is not None and not (isinstance(answer, Res) and answer.status == UNAVAILABLE)
+    config: ClusterConfig
+    follower: LogFollower
+    workers: ForkedWorkerPool
+    person: SignedInUser | None
+    planned_seq: int
+    whole_term: bool
+    sent_steps: int = 0
+    total_steps: int = 0
 
-    for command_type, steps in groupby(plan.steps, key=lambda step: type(step.command)):
-        # Only a correction both frees and takes rooms, so only corrections depend on each other.
-        while batch := list(islice(steps, 1 if command_type is CorrectPlacements else STEPS_AT_ONCE)):
-            if not all(await asyncio.gather(*map(send_step, batch))):
-                return None
-    return plan.all_changes(refused)
+    async def run(self, imported: ImportChanges, plan: UndoPlan) -> list[ImportChange] | None:
+        """Stop the import and undo it. Return the outcome of every change, or None if the undo is incomplete."""
+        sender = UndoSender(sender_for_user(self.config, self.follower, self.person))
+        try:
+            if stop := build_stop_request(self.follower.history, imported, plan):
+                await start_thread(partial(sender.stop_import, *stop))
+                if not await self._wait_for_events(sender):
+                    return None
+            if has_import_continued(self.follower.history, imported.import_id, self.planned_seq):
+                plan = await self._plan_again(imported.import_id)
+            refused = await start_thread(partial(sender.send_steps, plan, imported.import_id, self._set_progress))
+        except (UndoIncomplete, UndoRefused):
+            return None
+        await self._wait_for_events(sender)
+        return plan.all_changes(refused)
+
+    async def _plan_again(self, import_id: str) -> UndoPlan:
+        history = self.follower.history
+        imported = await read_import_changes(self.workers, history, import_id, whole_term=self.whole_term)
+        is_allowed = may_undo_import(self.person, imported)
+        plan = await preview_undo(self.config, history, imported, self.person) if is_allowed else None
+        if plan is None:  # the next attempt reports the cause
+            raise UndoIncomplete
+        return plan
+
+    async def _wait_for_events(self, sender: UndoSender) -> bool:
+        """Wait until the history has the events that were sent. Return False after a timeout."""
+        if sender.receipt is None:
+            return True
+        self.follower.record_receipt(sender.receipt)
+        await self.follower.wait_for_seq(sender.receipt.seq)
+        return self.follower.history.seq >= sender.receipt.seq
+
+    def _set_progress(self, sent_steps: int, total_steps: int) -> None:
+        self.sent_steps, self.total_steps = sent_steps, total_steps

@@ -89,7 +89,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *correction_preview.build_routes(follower, previews, commands),
             *request_actions.build_routes(follower, commands),
             *dismissal.build_routes(follower, commands),
-            *import_undo.build_routes(config, follower, commands),
+            *import_undo.build_routes(config, follower),
             *term_dates.build_routes(follower, map_builder, commands),
             *term_rules.build_routes(follower, map_builder, commands),
             *terms.build_routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),

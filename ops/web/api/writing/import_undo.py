@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Annotated
 
 import msgspec
@@ -10,7 +9,7 @@ from msgspec import Meta
 
 from ops.services.effect_records import PastMeetings, meeting_texts
 from ops.text.translations import get_translations
-from ops.web.actions.import_undo import may_undo_import, preview_undo, read_import_changes, send_undo
+from ops.web.actions.import_undo import UndoJob, may_undo_import, preview_undo, read_import_changes
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
@@ -47,6 +46,7 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     the import stay as they were. After a 503, repeat the call.
     """
     api, import_id = call.api, parameters.id
+    job = UndoJob(api.config, api.follower, api.workers, call.person, api.history.seq, parameters.whole_term)
     try:
         imported = await read_import_changes(api.workers, api.history, import_id, whole_term=parameters.whole_term)
     except UndoRefused as refusal:
@@ -57,12 +57,10 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
         raise forbidden_error(f"the token {call.token.name} does not act for every faculty of this import")
     if (plan := await preview_undo(api.config, api.history, imported, call.person)) is None:
         raise unavailable_error("no log on this machine can be read")
-    record = partial(call.record_in_audit_trail, "undid an import", term=imported.term, id=import_id)
-    outcome = (
-        plan.all_changes()
-        if parameters.dry_run
-        else await send_undo(api.commands, plan, import_id, record, call.person)
-    )
+    outcome: list[ImportChange] | None = plan.all_changes()
+    if plan.steps and not parameters.dry_run:
+        call.record_in_audit_trail("undid an import", term=imported.term, id=import_id)
+        outcome = await job.run(imported, plan)
     if outcome is None:
         raise unavailable_error("the undo is incomplete, because the servers did not answer; repeat the call")
     warning = get_translations("en")("import_undo.not_activated") if imported.needs_upgrade else None

@@ -89,4 +89,4 @@ def test_stored_outcomes_sort_by_seq_without_unpacking():
     stored = [
         msgpack.packb(outcomes.TransactionOutcome(outcomes.CONFIRMED, seq, 2**33 - seq, 1, 1, 0, False)) for seq in seqs
     ]
-    assert sorted(reversed(stored), key=outcomes.completion_order) == stored
+    assert sorted(stored[1::2] + stored[::2], key=outcomes.completion_order) == stored

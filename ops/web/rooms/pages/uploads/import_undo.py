@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
+from typing import NamedTuple
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -12,8 +15,8 @@ from starlette.responses import RedirectResponse, Response
 from nodes.config.cluster import ClusterConfig
 from ops.text.actors import person_in_words
 from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
-from ops.web.actions.commands import CommandSender
-from ops.web.actions.import_undo import may_undo_import, preview_undo, read_import_changes, send_undo
+from ops.web.actions.commands import SETTLE_PATIENCE_S
+from ops.web.actions.import_undo import UndoJob, may_undo_import, preview_undo, read_import_changes
 from ops.web.actions.page_action import PageAction
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
@@ -21,17 +24,31 @@ from ops.web.rooms.views.links import url_with_query
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import signed_in_user
+from projections.rooms.queries.import_changes import ImportChanges
 from projections.rooms.queries.undo import UndoRefused
 
 
-def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
+class _RunningUndo(NamedTuple):
+    imported: ImportChanges
+    job: UndoJob
+    task: asyncio.Task[object]
+
+
+def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageRoute]:
     """Return the route of the page."""
+    running: dict[str, _RunningUndo] = {}
 
     async def preview_or_undo_import(request: Request) -> Response:
         person, translate, history = signed_in_user(request), translations_for(request), follower.history
         import_id = request.path_params["import_id"]
         whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
         workers = get_site_context(request).download_workers
+        result_url = url_with_query(request.url.path, {"enviado": "1", WHOLE_TERM_FIELD: whole_term})
+        if (undo := running.get(import_id)) and may_undo_import(person, undo.imported):
+            if request.method == "POST":
+                return RedirectResponse(result_url, 303)
+            return render_template(request, "rooms/import_undo.html", stage="sending", job=undo.job)
+        job = UndoJob(config, follower, workers, person, history.seq, bool(whole_term))
         try:
             imported = await read_import_changes(workers, history, import_id, whole_term=bool(whole_term))
         except UndoRefused as refusal:
@@ -43,11 +60,14 @@ def build_routes(config: ClusterConfig, follower: LogFollower, sender: CommandSe
         if (plan := await preview_undo(config, history, imported, person)) is None:
             raise HTTPException(503, translate("import_undo.no_log"))
         if request.method == "POST":
-            action = PageAction(request, "undid an import", term=imported.term, id=import_id)
-            await send_undo(sender, plan, import_id, action.record, person)
-            return RedirectResponse(
-                url_with_query(request.url.path, {"enviado": "1", WHOLE_TERM_FIELD: whole_term}), 303
-            )
+            if plan.steps and import_id not in running:
+                PageAction(request, "undid an import", term=imported.term, id=import_id).record()
+                task = asyncio.create_task(job.run(imported, plan))
+                running[import_id] = _RunningUndo(imported, job, task)
+                task.add_done_callback(lambda _: running.pop(import_id))
+                with suppress(TimeoutError):  # a large undo continues, and the page shows its progress
+                    await asyncio.wait_for(asyncio.shield(task), SETTLE_PATIENCE_S)
+            return RedirectResponse(result_url, 303)
         # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
         changes, stage = plan.all_changes(), "preview" if plan.steps else "nothing"
         if "enviado" in request.query_params:

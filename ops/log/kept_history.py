@@ -1,0 +1,50 @@
+"""Internal: keep the request history while a command runs, so that a later query applies only the new events."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+import click
+
+from es.codec import Batch
+from es.log.snapshot import Snapshot
+from nodes.process.preloading import freezing_new_objects
+from ops.log.log_source import LogSource
+from ops.log.reader import apply_updates, last_seq_to_read, open_log_readonly, read_updates
+from ops.log.subprocess_reader import iterate_in_child_process
+from projections.rooms.history.store import RequestHistory
+
+_CONTEXT_KEY: Final = "aulario.history"
+
+
+class _HistoryDiverged(Exception):
+    """The log does not continue the kept history, for example because it is another server's and lags behind."""
+
+
+def load_history(source: LogSource) -> RequestHistory:
+    """Return the command's history, brought up to date with this log. Only a child process opens the log."""
+    context = click.get_current_context(silent=True)
+    kept = {} if context is None else context.meta
+    # It is removed first, so that a failure leaves no half-updated history behind.
+    history: RequestHistory = kept.pop(_CONTEXT_KEY, None) or RequestHistory()
+    try:
+        with freezing_new_objects():
+            apply_updates(
+                history, iterate_in_child_process(source.data_dir, partial(_read_missing_events, source, history))
+            )
+    except _HistoryDiverged:
+        return load_history(source)
+    kept[_CONTEXT_KEY] = history
+    return history
+
+
+def _read_missing_events(source: LogSource, history: RequestHistory) -> Iterator[Snapshot | Batch]:
+    if history.seq:
+        with open_log_readonly(source.data_dir) as log:
+            is_committed = history.seq <= last_seq_to_read(log, source.replicated_seq)
+            stamp = log.stamp_at(history.seq) if is_committed else None
+        if stamp is None or (stamp.last_seq, stamp.hash) != (history.seq, history.head.hash):
+            raise _HistoryDiverged
+    yield from read_updates(source.data_dir, history, source.replicated_seq)
