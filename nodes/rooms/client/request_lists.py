@@ -38,14 +38,14 @@ def request_list(
     `on_result` gets each faculty id and result, and returns whether to continue. Requests in flight are then awaited,
     but not after a signal.
     """
-    if sender.direct is None:
-        _send_through_faculties(sender, requests, on_result, stops_on_signals)
-        return
-    addressed = []
-    for faculty_id, request in requests:
-        _, request = address(sender.config, sender.caller, principals.program(faculty_id), request)
-        addressed.append((faculty_id, request))
     with suppress(KeyboardInterrupt):
+        if sender.direct is None:
+            _send_through_faculties(sender, requests, on_result, stops_on_signals)
+            return
+        addressed = []
+        for faculty_id, request in requests:
+            _, request = address(sender.config, sender.caller, principals.program(faculty_id), request)
+            addressed.append((faculty_id, request))
         # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
         if send_in_order(sender.direct, addressed[:1], 1, on_result):
             send_in_order(sender.direct, addressed[1:], AT_ONCE_MAX, on_result)

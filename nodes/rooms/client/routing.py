@@ -14,7 +14,7 @@ from projections.rooms.domain.attribution import Attribution
 _Message = TypeVar("_Message", bound=ServerRequest | ProgramRequest)
 
 
-class Caller(NamedTuple):
+class SenderIdentity(NamedTuple):
     """Who sends.
 
     key        a key that acts in every role: a web interface's or an operator's. Otherwise each role uses its own
@@ -27,7 +27,9 @@ class Caller(NamedTuple):
     operator: Principal | None = None
 
 
-def key_for_primary(config: ClusterConfig, caller: Caller, faculty_id: int, term: str | None) -> Principal | None:
+def key_for_primary(
+    config: ClusterConfig, caller: SenderIdentity, faculty_id: int, term: str | None
+) -> Principal | None:
     """Return the key with which a request for rooms goes straight to the primary, or None to use its faculty."""
     if caller.key is not None:
         return caller.key
@@ -37,7 +39,9 @@ def key_for_primary(config: ClusterConfig, caller: Caller, faculty_id: int, term
     return caller.operator if (term or config.current_term) in config.logged.terms_with_rules else None
 
 
-def address(config: ClusterConfig, caller: Caller, role: Principal, message: _Message) -> tuple[Principal, _Message]:
+def address(
+    config: ClusterConfig, caller: SenderIdentity, role: Principal, message: _Message
+) -> tuple[Principal, _Message]:
     """Return the key for a message in this role, and the message with the attribution that the key may claim."""
     key = caller.key or role
     attribution = caller.person if caller.key or key.kind == "operator" else Attribution()

@@ -16,7 +16,7 @@ from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
 from nodes.rooms.client.account import invoking_user_name
-from nodes.rooms.client.routing import Caller, address, build_reserve, configured_program_ids, key_for_primary
+from nodes.rooms.client.routing import SenderIdentity, address, build_reserve, configured_program_ids, key_for_primary
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.clients.program_client import NOT_LET_IN, AdaptiveTimeout, NoAnswer, ask
@@ -47,12 +47,12 @@ class Sender:
     def __init__(
         self,
         config: ClusterConfig,
-        caller: Caller | None = None,
+        caller: SenderIdentity | None = None,
         direct: DirectClient | None = None,
         allow_list: AllowListWatcher | None = None,
     ) -> None:
         self.config, self.direct, self._allow_list = config, direct, allow_list
-        self.caller = caller or Caller(person=invoking_user_name())
+        self.caller = caller or SenderIdentity(person=invoking_user_name())
         self.elapsed_us = 0
         """The total time spent waiting for the replies to single messages."""
         self.was_faculty_unreachable = False

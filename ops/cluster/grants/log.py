@@ -9,7 +9,7 @@ from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
-from nodes.rooms.client.routing import Caller
+from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.messages import DirectoryRequest, Receipt
@@ -123,7 +123,7 @@ class GrantLog:
         if config.security == CURVE and not has_secret(config.keys, key):
             key = OPERATOR
         try:
-            answer = Sender(config, Caller()).send(DirectoryRequest(str(uuid4()), change, by or self.user), key)
+            answer = Sender(config, SenderIdentity()).send(DirectoryRequest(str(uuid4()), change, by or self.user), key)
         except KeysError:
             return False
         assert isinstance(answer, Res), "only a request about a term gets another reply"

@@ -15,7 +15,7 @@ from starlette.exceptions import HTTPException
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms import principals
-from nodes.rooms.client.routing import Caller
+from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.operator_client import RegistrarRequest, Request, ServerAnswer
 from nodes.rooms.principals import Principal
@@ -128,7 +128,7 @@ def sender_for_user(
     if not config.logged.is_active:
         return Sender(config, allow_list=allow_list)
     assert person is not None, "only a signed-in person can send a command"
-    caller = Caller(follower.primary.principal, person.attribution, person.operator)
+    caller = SenderIdentity(follower.primary.principal, person.attribution, person.operator)
     return Sender(config, caller, follower.primary.connect(), allow_list)
 
 

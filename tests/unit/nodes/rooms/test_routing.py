@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from nodes.config.cluster import LoggedSettings, single_host_config
-from nodes.rooms.client.routing import Caller, address, key_for_primary
+from nodes.rooms.client.routing import SenderIdentity, address, key_for_primary
 from nodes.rooms.permissions import why_forbidden
 from nodes.rooms.principals import OPERATOR, REQUESTER, faculty, web
 from nodes.rooms.wire.messages import ReleaseRequest
@@ -25,11 +25,11 @@ def config(tmp_path):
 @pytest.mark.parametrize(
     ("caller", "faculty_id", "term", "key"),
     [
-        (Caller(operator=OPERATOR), 1, "open", None),
-        (Caller(operator=OPERATOR), 1, None, OPERATOR),
-        (Caller(), 1, "ruled", None),
-        (Caller(), 7, "open", OPERATOR),
-        (Caller(web("a")), 1, "open", web("a")),
+        (SenderIdentity(operator=OPERATOR), 1, "open", None),
+        (SenderIdentity(operator=OPERATOR), 1, None, OPERATOR),
+        (SenderIdentity(), 1, "ruled", None),
+        (SenderIdentity(), 7, "open", OPERATOR),
+        (SenderIdentity(web("a")), 1, "open", web("a")),
     ],
 )
 def test_when_a_request_bypasses_its_faculty(config, caller, faculty_id, term, key):
@@ -40,12 +40,12 @@ def test_when_a_request_bypasses_its_faculty(config, caller, faculty_id, term, k
 @pytest.mark.parametrize(
     ("caller", "role", "attribution"),
     [
-        (Caller(person=ANA), faculty(1), Attribution()),
-        (Caller(person=ANA), OPERATOR, ANA),
-        (Caller(), OPERATOR, Attribution()),
-        (Caller(web("a"), ANA), faculty(1), ANA._replace(role="faculty:1")),
-        (Caller(web("a"), ANA), REQUESTER, ANA._replace(role="requester")),
-        (Caller(web("a"), ANA, OPERATOR), OPERATOR, ANA._replace(role="operator:local")),
+        (SenderIdentity(person=ANA), faculty(1), Attribution()),
+        (SenderIdentity(person=ANA), OPERATOR, ANA),
+        (SenderIdentity(), OPERATOR, Attribution()),
+        (SenderIdentity(web("a"), ANA), faculty(1), ANA._replace(role="faculty:1")),
+        (SenderIdentity(web("a"), ANA), REQUESTER, ANA._replace(role="requester")),
+        (SenderIdentity(web("a"), ANA, OPERATOR), OPERATOR, ANA._replace(role="operator:local")),
     ],
 )
 def test_message_names_the_person_wherever_the_servers_permit_it(config, caller, role, attribution, message):
