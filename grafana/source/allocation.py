@@ -131,7 +131,12 @@ _OVERVIEW: Final = (
     _free_rooms("classroom", "Free classrooms"),
     FIRING_ALERTS._replace(width=16),
     _free_rooms("lab", "Free labs"),
-    _leg("program", "Whole request", "From a request to its result, at the faculty or web interface.", REQUESTERS),
+    _leg(
+        "program",
+        "Whole request",
+        "New bookings only, at the faculty or web interface. The Cluster dashboard has all writes.",
+        REQUESTERS,
+    ),
     Panel(
         "Results by status",
         "Results returned to clients, per step.",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from grafana.source.latency import LATENCY_DETAILS
 from grafana.source.panels import (
     AGO,
     BAD,
@@ -45,7 +46,6 @@ from grafana.source.shared import (
     MEMORY,
     NO_REQUESTS,
     NO_REQUESTS_TILE,
-    REQUESTERS,
     STATUS_COLORS,
     process_usage,
     results,
@@ -68,17 +68,32 @@ def _failover_seconds(window: str, phases: str = "detect|promote") -> str:
     return f"sum by ({_FAILOVER}) (max by ({_FAILOVER}, phase) ({reported}))"
 
 
+_WRITE_BUCKETS: Final = (
+    f'aulario_request_seconds_bucket{{{FACULTIES}, leg="program"}}',
+    f'aulario_http_response_seconds_bucket{{{CLUSTER}, method=~"POST|PUT|PATCH|DELETE", status!="4xx"}}',
+    f'aulario_write_seconds_bucket{{{CLUSTER}, client="command"}}',
+)
+"""Each write once, at the scraped process that is nearest to its client. All three have the same bounds."""
+
+_WHERE_MEASURED: Final = (
+    "Each write counts once: a program's at its faculty, a form or API call at the web interface, and a command's at "
+    "the primary. In a messenger: time to publish, at the primary."
+)
+
+
 def _latency(percent: int, window: str) -> str:
-    """Estimate a percentile of the time to answer a program, or in a messenger the time to publish."""
-    requests = quantile(percent, "aulario_request_seconds", f'{REQUESTERS}, leg="program"', window=window)
+    """Estimate a percentile of the time to answer a write, or in a messenger the time to publish."""
+    rates = " or ".join(f"rate({buckets}{window})" for buckets in _WRITE_BUCKETS)
+    writes = f"histogram_quantile({percent / 100}, sum by (cluster, le) ({rates})) >= 0"
     messages = quantile(percent, "chat_publish_seconds", CLUSTER, window=window)
-    return f"{while_up(requests, REQUESTERS)} or {while_up(messages, SERVERS)}"
+    measuring = f'{CLUSTER}, job=~"aulario-(faculty|web|server)"'
+    return f"{while_up(writes, measuring)} or {while_up(messages, SERVERS)}"
 
 
 def _latency_tile(percent: int, title: str) -> Panel:
     return stat(
         title,
-        "From a program's request to its result, over the last five minutes. In a messenger: time to publish.",
+        f"From a write to its answer, over the last five minutes. {_WHERE_MEASURED}",
         SECONDS,
         _latency(percent, "[5m]"),
         Limit(None, GOOD),
@@ -156,7 +171,7 @@ _OVERVIEW: Final = (
     FIRING_ALERTS._replace(width=16),
     Panel(
         "Latency",
-        "From a program's request to its result, at the faculty. In a messenger: time to publish.",
+        f"From a write to its answer. {_WHERE_MEASURED}",
         SECONDS,
         tuple(Query(_latency(percent, WINDOW), f"p{percent}") for percent in (50, 95, 99)),
         kind=Kind.POINTS,
@@ -453,5 +468,5 @@ CLUSTER_BOARD: Final = Board(
     "Alerts, latency, roles, failovers, replication and disks of an Aulario cluster.",
     'up{job="aulario-server"}',
     _OVERVIEW,
-    (_REPLICATION, _CONNECTIONS, _EPOCHS, _COMMITS, _STORAGE, _REFUSED),
+    (LATENCY_DETAILS, _REPLICATION, _CONNECTIONS, _EPOCHS, _COMMITS, _STORAGE, _REFUSED),
 )

@@ -54,12 +54,13 @@ def events(metric: str, matchers: str = CLUSTER, window: str = "$__interval", wi
 
     grafana/prometheus/alerts.yml explains the three alternatives, and why increase() alone is not enough. Here,
     last_over_time() also bridges failed scrapes and finds the last sample of a process that stopped within the step.
+    A series that a running process has added within the step counts from zero.
     """
     counter, start_time = f"{metric}{{{matchers}}}", f"process_start_time_seconds{{{CLUSTER}}}"
     count, started = (f"last_over_time({each}{WINDOW})" for each in (counter, start_time))
     count_before, started_before = (f"last_over_time({each}[5m] offset {window})" for each in (counter, start_time))
     return (
-        f"{count} - {count_before} and on (cluster, instance) {started} == {started_before}"
+        f"({count} - {count_before} or {count}) and on (cluster, instance) {started} == {started_before}"
         f" or {count} and on (cluster, instance) {started} > time() - {window_s} - 60"
         f" unless resets({counter}[{window}]) > 0"
         f" or round(increase({counter}[{window}]))"

@@ -98,6 +98,8 @@ class Loop:
         self._sockets_to_recheck: dict[Socket, int] = {}
         """The subsets of `_poll_flags` to poll in every iteration, and in the next one only (see `_wait`)."""
         self._stopping = False
+        self.turn_began_s = time.monotonic()
+        """When the current iteration stopped waiting, or should have if the process was suspended meanwhile."""
         self.stopped_cleanly = False
         """Whether `run` returned without an error."""
         self._previous_signal_handlers: dict[signal.Signals, Any] = {}
@@ -169,7 +171,10 @@ class Loop:
         due_us, timeout_ms = participant.deadline(), POLL_MS_MAX
         if due_us is not None and due_us < (now_us := self.clock().boot_us) + POLL_MS_MAX * 1_000:
             timeout_ms = max(-int(-(due_us - now_us) // 1_000), 0)
-        for source in self._wait(timeout_ms):
+        wake_by_s = time.monotonic() + timeout_ms / 1_000
+        ready_sources = self._wait(timeout_ms)
+        self.turn_began_s = min(time.monotonic(), wake_by_s)
+        for source in ready_sources:
             # A callback may have unregistered a source that was ready in the same turn.
             if on_ready := self._on_ready.get(source):
                 on_ready(self.clock())  # reread the clock: the process may have been paused meanwhile (R7)

@@ -50,6 +50,7 @@ from nodes.replication.digests.metrics import DigestMetrics
 from nodes.replication.frontend_guard import FrontendGuard
 from nodes.replication.heartbeat_schedule import HeartbeatSchedule
 from nodes.replication.log_writer import LogWriter
+from nodes.replication.longest_pause import LongestPause
 from nodes.replication.metrics import ReplicaMetrics
 from nodes.replication.peer_links import PeerLinks
 from nodes.replication.replaced_states import ReplacedStateCollector
@@ -122,6 +123,7 @@ class Server:
             self.replica.node, [server.name for server in config.servers], snapshots.fork_digest_process
         )
         self.digest_metrics = DigestMetrics(server_config.name, self._digest_manager)
+        self.longest_pause = LongestPause()
         self.failures = FailureReporter()
         self._replaced_state_collector = ReplacedStateCollector(self.replica.node)
         self._log_writer = LogWriter(log, server_config.data / "quarantine", self.metrics.observe_fsync)
@@ -193,6 +195,7 @@ class Server:
         self._replication_logger.on_turn(now)
         if now.boot_us >= self._heartbeat_schedule.next_us:
             self._on_heartbeat(now)
+        self.longest_pause.end_turn(self._loop.turn_began_s, self.replica.leading is not None)
         if self._is_shutting_down and self.replica.has_left(now):
             self._loop.stop()
 
@@ -349,7 +352,12 @@ def run(config: ClusterConfig, name: str, application: Application, *, advice: s
         port,
         status=server.status.describe,
         registry=build_registry(
-            server.metrics, server.digest_metrics, server.failures, *server.front.metrics, authenticator.refusals
+            server.metrics,
+            server.digest_metrics,
+            server.longest_pause,
+            server.failures,
+            *server.front.metrics,
+            authenticator.refusals,
         ),
         ready=server.status.is_ready,
         primary=server.status.is_active,

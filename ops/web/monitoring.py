@@ -37,6 +37,7 @@ def serve_monitoring_endpoints(
     directory: Path,
     interface: WebInterfaceConfig,
     follower: LogFollower,
+    response_times: Collector,
     certificate: ReloadingCertificate | None = None,
     mail: MailSender | None = None,
     settings: Callable[[], object] = dict,
@@ -49,7 +50,7 @@ def serve_monitoring_endpoints(
                 _build_status(config, directory, interface, follower, certificate) | {"settings": settings()}
             ),
             jobs=partial(_list_jobs, certificate, mail),
-            registry=build_registry(_WebMetrics(config, follower), _MailMetrics(mail)),
+            registry=build_registry(_WebMetrics(config, follower), _MailMetrics(mail), response_times),
             ready=lambda: follower.why_not_ready() is None,
         )
     except BindFailed as error:

@@ -34,6 +34,7 @@ from ops.web.live_updates import LiveUpdateHub
 from ops.web.mail.sender import MailSender
 from ops.web.monitoring import serve_monitoring_endpoints
 from ops.web.readiness import ReadinessMiddleware
+from ops.web.response_times import ResponseTimeMiddleware
 from ops.web.rooms.app import build_app
 from ops.web.security_middleware import with_proxy_scheme
 from ops.web.server import WebApp, build_asgi_app
@@ -195,6 +196,7 @@ def serve(
     has_peers = spans_machines(config)
     app = ReadinessMiddleware(app, people, follower, lambda: has_peers and config.logged.is_active)
     app = TemporaryFailureMiddleware(app, is_stopping=lambda: server.should_exit)
+    app = timed_app = ResponseTimeMiddleware(app)
     if interface.socket is not None:
         app = with_proxy_scheme(app)
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
@@ -216,6 +218,8 @@ def serve(
     mail = MailSender(config, directory, follower)
     watcher = SettingsWatcher("web", directory, apply=partial(_apply_settings, config, directory, people))
     server = _WebServer(settings, hub, https, mail, watcher)
-    monitoring = serve_monitoring_endpoints(config, directory, interface, follower, certificate, mail, watcher.status)
+    monitoring = serve_monitoring_endpoints(
+        config, directory, interface, follower, timed_app.latencies, certificate, mail, watcher.status
+    )
     with monitoring, suppress(KeyboardInterrupt):
         server.run(listeners)

@@ -60,6 +60,7 @@ class PageRoute(Route):
         self.access = access
 
     async def handle(self, scope: Scope, receive: Receive, send: Send) -> None:
+        scope["route"] = self  # labels the response time
         is_allowed = self.access.allows(HTTPConnection(scope).state.person)
         # The router also calls this for a wrong method, which gets a 405.
         if not is_allowed and scope["method"] in (self.methods or ()):

@@ -27,6 +27,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.cluster.prometheus.command import is_ready
+from ops.cluster.status_polling import fetch_status
 from ops.config.directory import read_process_ids
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import (
@@ -63,6 +64,7 @@ def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
     with cluster(tmp_path / "c", *OPTIONS, pages=True) as running:
         url = running.ready["prometheus"]["url"]
         replies = send_requests(running)  # at once after the ready line
+        wait_for(lambda: fetch_status(web_interfaces(running.config)[0].url), "an HTTP response for its panel")
         killed = running.active()
         await_scrapes_and_rules(url)
         check_allocation_panels(url, replies)

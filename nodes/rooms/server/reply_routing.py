@@ -82,11 +82,11 @@ class ClientExchange(Generic[S]):
         return messages
 
 
-Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str, Days | None]
+Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str, Days | None, tuple[str, ...]]
 """Context submitted with a command and returned by the replica with its answer.
 
-The fields are the exchange, the faculty id, the transaction stage (or administrative operation), the transaction id and
-the days that the reply repeats.
+The fields are the exchange, the faculty id, the transaction stage (or administrative operation), the transaction id,
+the days that the reply repeats, and the labels of a write's latency.
 """
 
 

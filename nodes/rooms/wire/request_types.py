@@ -31,25 +31,31 @@ class RequestType(NamedTuple):
     - `label`: its metric label, which is the transaction stage that it completes or the administrative operation
     - `action`: completes the refusal "the key of faculty 1 may not ..."
     - `operators_only`: whether faculties may not send it. `nodes.rooms.permissions` limits them to their own bookings
+    - `operation`: its label in `aulario_write_seconds`, if that differs from `label`
     """
 
     command: type[Any] | None
     label: str
     action: str
     operators_only: bool = False
+    operation: str = ""
 
 
 REQUEST_TYPES: Final[dict[type[Any], RequestType]] = {
-    commands.Reserve: RequestType(None, "sol_res", "request rooms"),
-    commands.Answer: RequestType(None, "ack_res", "answer a proposal"),
+    commands.Reserve: RequestType(None, "sol_res", "request rooms", operation="book"),
+    commands.Answer: RequestType(None, "ack_res", "answer a proposal", operation="answer"),
     ReleaseRequest: RequestType(commands.Release, "release", "release an allocation"),
-    ReinstateRequest: RequestType(commands.Reinstate, "release", "reinstate an allocation"),
+    ReinstateRequest: RequestType(commands.Reinstate, "release", "reinstate an allocation", operation="reinstate"),
     CloseRequest: RequestType(commands.CloseTerm, "close", "close a term", operators_only=True),
     OpenRequest: RequestType(commands.OpenTerm, "open", "open a term", operators_only=True),
     CorrectRequest: RequestType(commands.Correct, "correct", "change room allocations"),
     PlacementsRequest: RequestType(commands.CorrectPlacements, "correct", "change room allocations"),
-    DatesRequest: RequestType(commands.SetTermDates, "open", "set the dates of a term", operators_only=True),
-    RulesRequest: RequestType(commands.SetTermRules, "open", "set the rules of a term", operators_only=True),
+    DatesRequest: RequestType(
+        commands.SetTermDates, "open", "set the dates of a term", operators_only=True, operation="dates"
+    ),
+    RulesRequest: RequestType(
+        commands.SetTermRules, "open", "set the rules of a term", operators_only=True, operation="rules"
+    ),
     DirectoryRequest: RequestType(ChangeDirectory, "directory", "change the directory"),
     PositionRequest: RequestType(None, POSITION, "ask for the position"),
 }

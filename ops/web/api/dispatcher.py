@@ -60,6 +60,7 @@ class Dispatcher:
     async def _respond(self, request: Request) -> Response:
         method, path, query = request.method, request.scope["raw_path"], request.scope["query_string"]
         endpoint, _ = self._cached_find_route(method, path)
+        request.scope["route"] = endpoint  # labels the response time
         arguments: dict[str, Any] = {}
         if not endpoint.is_public:
             arguments["call"] = await self._authenticate(request)
