@@ -11,12 +11,15 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from es.errors import LogInUse
+from es.errors import EsError, LogInUse
 from es.file_descriptors import available_descriptors
 from es.log.directory_lock import DirectoryLock
+from es.replication.messages import unpack_register
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.process.memory_file import memory_file
 from nodes.process.preloading import import_and_freeze
+from nodes.replication import witness_state_file
+from nodes.replication.datadir import register_path
 from nodes.rooms.clients.interrupts import ignore_interrupts as ignore_interrupts
 from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_signals
 from nodes.rooms.permissions import PROGRAMS
@@ -208,9 +211,9 @@ def _start_cluster(
 ) -> dict[str, Any]:
     """Start all processes and return the cluster's status once it is ready.
 
-    The preferred server starts first. Otherwise, on a busy machine, another server could take over before it responds.
+    The last primary starts first. Otherwise, on a busy machine, another server could take over before it responds.
     """
-    first = tuple(name for name in ("witness", f"server-{config.preferred}") if name in commands)
+    first = tuple(name for name in ("witness", f"server-{_last_primary(config)}") if name in commands)
     supervisor.start({name: commands.pop(name) for name in first})
 
     def why_first_processes_not_ready() -> str | None:
@@ -235,6 +238,14 @@ def _start_cluster(
 
     supervisor.await_ready(why_not_ready, READY_WITHIN_S, failed_processes.tolerate_exit)
     return ready_status
+
+
+def _last_primary(config: ClusterConfig) -> str:
+    """Return the primary in the witness's register, or the preferred server if there is no register."""
+    with suppress(EsError, OSError):  # the witness reports a damaged file itself
+        if config.engine is None and (stored := witness_state_file.load(register_path(config.witness.data))):
+            return unpack_register(stored).primary.node
+    return config.preferred
 
 
 def _start_machine(

@@ -266,7 +266,8 @@ class Supervisor:
     def stop(self) -> None:
         """Stop all processes with SIGINT, and with SIGKILL after ten seconds. SIGCONT wakes any that are suspended.
 
-        SIGTERM is not used, because it makes the primary hand over to a server that is also shutting down.
+        SIGTERM is not used, because it makes the primary hand over to a server that is also shutting down. The
+        witness was started first and so is signalled first, which keeps a backup from taking over.
         """
         running_processes = [child.process for child in self._children.values() if child.process.poll() is None]
         for number in (signal.SIGINT, signal.SIGCONT):
