@@ -224,7 +224,7 @@ groups:
           severity: warning
         annotations:
           summary: "A failover of cluster {{ $labels.cluster }} took {{ $value | humanizeDuration }}"
-          description: "Measured from the old primary's last beacon until the new primary could serve."
+          description: "Measured from the old primary's exit or last beacon until the new primary could serve."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#failoverslow"
 
       - alert: FailoverFlapping

@@ -451,7 +451,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Measured from the old primary's last beacon until the new primary could serve."
+              description: "Measured from the old primary's exit or last beacon until the new primary could serve."
               runbook_url: "docs/operate/troubleshooting.md#failoverslow"
               summary: "A failover of cluster c took 4s"
   - name: "FailoverSlow: half a second, and a client that came late"
@@ -1211,7 +1211,7 @@ tests:
               cluster: "c"
               severity: "warning"
             exp_annotations:
-              description: "Measured from the old primary's last beacon until the new primary could serve."
+              description: "Measured from the old primary's exit or last beacon until the new primary could serve."
               runbook_url: "docs/operate/troubleshooting.md#failoverslow"
               summary: "A failover of cluster c took 4s"
       - alertname: FailoverSlow

@@ -134,8 +134,8 @@ _OVERVIEW: Final = (
     _latency_tile(99, "Latency, p99"),
     stat(
         "Last failover took",
-        "From the old primary's last beacon until the new primary could serve. Programs wait longer, until their "
-        "faculty has found the new primary: see Faculties without a primary. Planned switchovers do not count.",
+        "From the old primary's exit or last beacon until the new primary could serve. Programs wait longer, until "
+        "their faculty has found the new primary: see Faculties without a primary. Planned switchovers do not count.",
         SECONDS,
         f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
         Limit(None, GOOD),

@@ -375,10 +375,10 @@ TIMING: Mapping[str, ConfigKey] = {
         "the preset that supplies the other values; `slow` is for machines that pause",
     ),
     "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages); doubled while idle"),
-    "lease_ms": _duration_key("how long a primary serves reads after a beacon that all in-sync servers acknowledged"),
+    "lease_ms": _duration_key("how long a primary tries to hand over its role before it continues to serve"),
     "stall_ms": _duration_key("if one disk write takes longer, the server goes silent so that another can take over"),
     "shrink_ms": _duration_key("how long a primary waits for a backup's acknowledgement before continuing without it"),
-    "grace_ms": _duration_key("how long the primary must be silent before a backup may take over"),
+    "grace_ms": _duration_key("how long a backup waits for a silent primary; one that exits is replaced at once"),
     "hb_interval_ms": _duration_key(
         "interval between the primary's heartbeats to the faculties; backups and an idle primary send fewer"
     ),

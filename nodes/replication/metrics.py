@@ -29,7 +29,7 @@ FAILOVER_KINDS: Final = ("failover", "switchover")
 PHASES: Final = ("detect", "promote", "first_reply")
 """The phases of a failover (requirement A19).
 
-`detect` lasts from the old primary's last heartbeat until the witness agrees that the primary is silent, and `promote`
+`detect` lasts from the old primary's exit or last heartbeat until the witness agrees to replace it, and `promote`
 from then until this server serves. `first_reply` is the time that the first answer then takes, without idle time before
 the request.
 """
@@ -199,8 +199,8 @@ class ReplicaMetrics(Collector):
         yield failovers
         seconds = HistogramMetricFamily(
             "rsm_failover_seconds",
-            "Failover duration at the new primary, by phase: detect (from the old primary's last beacon until the "
-            "witness agrees that it is silent), promote (until this server serves), first_reply (from the first "
+            "Failover duration at the new primary, by phase: detect (from the old primary's exit or last beacon until "
+            "the witness agrees to replace it), promote (until this server serves), first_reply (from the first "
             "request to its answer).",
             labels=["phase"],
         )

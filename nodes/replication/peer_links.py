@@ -36,6 +36,7 @@ from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
+from nodes.transport.exit_detector import ExitDetector
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
@@ -54,7 +55,8 @@ class PeerLinks:
     """Send and receive all messages between this server, its peers and the witness.
 
     Incoming messages go to `deliver(message, sender, now)`. The sender is a server's name or WITNESS; it is empty if
-    the cluster has no keys and the message does not name its sender.
+    the cluster has no keys and the message does not name its sender. `on_peer_gone(name, closed_us)` reports that a
+    server's process has exited, and `on_peer_connected(name)` that it is reachable.
     """
 
     def __init__(
@@ -65,6 +67,8 @@ class PeerLinks:
         context: Context,
         authenticator: Authenticator,
         deliver: Callable[[Message, str, ClockReading], None],
+        on_peer_gone: Callable[[str, int], None] = lambda _name, _closed_us: None,
+        on_peer_connected: Callable[[str], None] = lambda _name: None,
     ) -> None:
         self._config = config
         self._server_config = own_server
@@ -72,6 +76,8 @@ class PeerLinks:
         self._context = context
         self._authenticator = authenticator
         self._deliver_to_replica = deliver
+        self._on_peer_gone = on_peer_gone
+        self._on_peer_connected = on_peer_connected
         self.ignored: Counter[str] = Counter(dict.fromkeys(LINK_WHYS, 0))
         self._follower_sessions: dict[str, PeerSession] = {}
         self._server_names = {server.name for server in config.servers}
@@ -80,6 +86,7 @@ class PeerLinks:
         self._socket_targets: dict[Socket, tuple[str, str]] = {}
         """The process and the endpoint to which each outgoing socket connects."""
         self._listeners: list[Listener] = []
+        self._old_witness_socket: Socket | None = None
         self.open()
 
     def open(self) -> None:
@@ -111,7 +118,11 @@ class PeerLinks:
                 batches = sockets.subscribe_to_batches(context, other.batches, peer, security)
                 self._watch_outgoing_socket(batches, authorization.BATCHES, peer, other.batches)
                 beacons = sockets.subscribe_to_beacons(context, other.beacons, peer, security)
-                self._watch_outgoing_socket(beacons, authorization.BEACONS, peer, other.beacons)
+                exit_detector = ExitDetector(
+                    on_exit=partial(self._on_peer_exit, beacons, peer),
+                    on_connected=partial(self._on_peer_connected, other.name),
+                )
+                self._watch_outgoing_socket(beacons, authorization.BEACONS, peer, other.beacons, exit_detector)
 
     def _add_listener(
         self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None
@@ -120,13 +131,20 @@ class PeerLinks:
         self._listeners.append(listener)
         return listener
 
-    def _watch_outgoing_socket(self, source: Socket, listener_name: str, peer: Principal, endpoint: str) -> Socket:
+    def _watch_outgoing_socket(
+        self,
+        source: Socket,
+        listener_name: str,
+        peer: Principal,
+        endpoint: str,
+        exit_detector: ExitDetector | None = None,
+    ) -> Socket:
         """Poll an outgoing socket for messages and keep it connected.
 
         `listener_name` names the listener of `peer` that it uses.
         """
         self._loop.register(source, partial(self._on_ready, source, listener_name, peer))
-        self._reconnector.watch_socket(source)
+        self._reconnector.watch_socket(source, exit_detector)
         self._socket_targets[source] = "witness" if peer == principals.WITNESS else f"server-{peer.name}", endpoint
         return source
 
@@ -182,16 +200,35 @@ class PeerLinks:
             return False
         return not self._peer_sockets[effect.node].poll(0, zmq.POLLOUT)
 
-    def close(self) -> None:
-        """Close all sockets. Messages sent afterwards are lost."""
+    def close(self, *, will_reopen: bool = False) -> None:
+        """Close all sockets. Messages sent afterwards are lost.
+
+        With `will_reopen`, the connection to the witness stays open until the witness replies on the next one. A key
+        change would otherwise look like the exit of this process, and cause a failover (R5).
+        """
+        if not will_reopen:
+            self._close_old_witness_socket()
+        elif self._old_witness_socket is None:
+            self._old_witness_socket = self._peer_sockets.get(WITNESS)
         for source in self._socket_targets:
             self._loop.unregister(source)
             self._reconnector.unwatch_socket(source)
-            source.close()
+            if source is not self._old_witness_socket:
+                source.close()
         for listener in self._listeners:
             listener.close()
         for opened in (self._socket_targets, self._listeners, self._peer_sockets, self._follower_sessions):
             opened.clear()
+
+    def _close_old_witness_socket(self) -> None:
+        if self._old_witness_socket is not None:
+            self._old_witness_socket.close()
+            self._old_witness_socket = None
+
+    def _on_peer_exit(self, beacons: Socket, peer: Principal, closed_us: int) -> None:
+        # A queued beacon would otherwise count as a sign of life after the exit.
+        self._on_ready(beacons, authorization.BEACONS, peer, self._loop.clock())
+        self._on_peer_gone(peer.name, closed_us)
 
     def _send(self, socket: Socket, frame: bytes) -> None:
         try:
@@ -200,10 +237,12 @@ class PeerLinks:
             self.ignored["link full"] += 1
 
     # Read the clock again after draining a socket. If this process was frozen, a beacon could otherwise be timestamped
-    # before it was sent, and this server could take over while the primary's lease is still valid (R5, R7).
+    # before it was sent, and this server would mistake a healthy primary for a silent one (R5).
 
     def _on_ready(self, source: Socket, listener_name: str, peer: Principal, _: ClockReading) -> None:
         sender = WITNESS if peer == principals.WITNESS else peer.name
+        if sender == WITNESS:
+            self._close_old_witness_socket()
         messages = drain(source)
         now = self._loop.clock()
         for frames in messages:

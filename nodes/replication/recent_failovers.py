@@ -72,7 +72,7 @@ class RecentFailovers:
         durations = GaugeMetricFamily(
             "rsm_recent_failover_seconds",
             "Duration of each recent failover, by phase: detect or promote. Their sum is the time from the old "
-            "primary's last beacon until the new one could serve; it omits the time that clients need to reconnect.",
+            "primary's exit or last beacon until the new one could serve; it omits the clients' time to reconnect.",
             labels=[*labels, "phase"],
         )
         for failover in self._failovers:

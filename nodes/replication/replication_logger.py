@@ -89,7 +89,8 @@ class ReplicationLogger:
         if primary is None:
             return
         self._last_known_primary = primary
-        if backup_role.primary_silence_us(now.boot_us) >= self._replica.node.timing.grace_us:
+        is_silent = backup_role.primary_silence_us(now.boot_us) >= self._replica.node.timing.grace_us
+        if is_silent or self._replica.is_primary_gone:
             if self._followed_primary is not None and not backup_role.is_left:
                 self._warning(f"lost contact with the primary, server {primary}")
                 self._is_fetching = False

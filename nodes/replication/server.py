@@ -106,7 +106,16 @@ class Server:
         self._peer_links: PeerLinks | JetStreamLink
         if config.engine is None:
             self.replica = Replica(*replica_args)
-            self._peer_links = PeerLinks(config, server_config, loop, context, authenticator, self._on_message)
+            self._peer_links = PeerLinks(
+                config,
+                server_config,
+                loop,
+                context,
+                authenticator,
+                self._on_message,
+                self._on_peer_gone,
+                self.replica.on_peer_connected,
+            )
         else:
             from es.external_log.replica import ExternalLogReplica
             from nodes.jetstream.replica_link import JetStreamLink
@@ -210,7 +219,7 @@ class Server:
         self._replaced_state_collector.on_turn()
         self._snapshot_manager.on_turn(self.replica.node.commit_seq)
         if self._authenticator.tick(now):  # keys changed; messages lost by reopening are recovered or retried
-            reopen(self._loop, self._close_sockets, self._open_sockets)
+            reopen(self._loop, partial(self._close_sockets, will_reopen=True), self._open_sockets)
 
     def _send_heartbeat_while_computing(self) -> None:
         node = self.replica.node
@@ -237,6 +246,10 @@ class Server:
             self._execute_effects(self.replica.step(message, sender, now), now)
             if isinstance(message, Batches):
                 self._replication_logger.on_batches(message, now)
+
+    def _on_peer_gone(self, peer: str, closed_us: int) -> None:
+        now = self._loop.clock()
+        self._execute_effects(self.replica.on_peer_gone(peer, now, closed_us), now)
 
     def _on_log_written(self, now: ClockReading) -> None:
         self._execute_effects(self.replica.on_persisted(self._log_writer.last_durable_serial(), now), now)
@@ -292,9 +305,12 @@ class Server:
         self._peer_links.open()
         self._client_sockets.open()
 
-    def _close_sockets(self) -> None:
+    def _close_sockets(self, *, will_reopen: bool = False) -> None:
         self._client_sockets.close()
-        self._peer_links.close()
+        if isinstance(self._peer_links, PeerLinks):
+            self._peer_links.close(will_reopen=will_reopen)
+        else:
+            self._peer_links.close()
 
     def close(self) -> None:
         """Sign a final checkpoint of the log, finish pending writes and release all resources.

@@ -16,7 +16,7 @@ from es.log.directory_lock import DirectoryLock
 from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Halt
-from es.replication.messages import Checkpointed, Register, pack, unpack, unpack_register
+from es.replication.messages import Checkpointed, Register, pack, sender_of, unpack, unpack_register
 from es.replication.rebuild import Rebuild
 from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address
@@ -73,6 +73,9 @@ class WitnessProcess(Collector):
         self._context = context
         self._authenticator = authenticator
         self._listener: Listener | None = None
+        self._latest_sessions: dict[str, PeerSession] = {}
+        """The connection that carried each server's latest message."""
+        self._closed_sessions: dict[str, PeerSession] = {}
         self._open()
 
     def deadline(self) -> int | None:
@@ -80,7 +83,13 @@ class WitnessProcess(Collector):
         return self._authenticator.deadline() + KEY_CHECK_SLACK_US
 
     def on_turn(self, now: ClockReading) -> None:
-        """Reopen the socket if the keys have changed."""
+        """Report closed connections to the protocol, and reopen the socket if the keys have changed."""
+        while self._closed_sessions:
+            server, session = self._closed_sessions.popitem()
+            self._on_ready(now)  # a queued message would otherwise count as a sign of life after the close
+            if self._latest_sessions.get(server) == session:
+                del self._latest_sessions[server]
+                self.core.on_connection_closed(server)
         if self._authenticator.tick(now):
             reopen(self._loop, self._close_listener, self._open)
 
@@ -112,12 +121,24 @@ class WitnessProcess(Collector):
         if self._listener is not None:
             self._listener.close()
             self._listener = None
+            self._latest_sessions.clear()
 
     def _open(self) -> None:
         router = sockets.bind_witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
         self._listener = Listener(
-            authorization.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready
+            authorization.WITNESS,
+            router,
+            self._authenticator,
+            self._loop,
+            self._context,
+            self._on_ready,
+            on_peer_closed=self._on_peer_closed,
         )
+
+    def _on_peer_closed(self, fd: int) -> None:
+        for server, session in self._latest_sessions.items():
+            if session.fd == fd:
+                self._closed_sessions[server] = session
 
     def _on_ready(self, _: ClockReading) -> None:
         assert self._listener is not None
@@ -140,6 +161,9 @@ class WitnessProcess(Collector):
                 self._reply(session, pack(reply))
             if isinstance(message, Checkpointed):
                 continue
+            sender = sender_of(message)
+            if sender is not None and sender in self.core.names:
+                self._latest_sessions[sender] = session
             for effect in self.core.step(message, now.boot_us):
                 self._execute_effect(effect, session)
 

@@ -76,7 +76,7 @@ class Listener:
 
     `name` is the listener's name in nodes.transport.authorization. `on_ready` is called when messages can be read. Omit
     it for a publishing socket, which receives only subscriptions; the listener reads those itself, and calls
-    `on_subscribed`.
+    `on_subscribed`. `on_peer_closed(fd)` reports a connection that its peer closed; its messages may still be queued.
     """
 
     def __init__(
@@ -88,6 +88,7 @@ class Listener:
         context: Context,
         on_ready: Callable[[ClockReading], None] | None = None,
         on_subscribed: Callable[[ClockReading], None] | None = None,
+        on_peer_closed: Callable[[int], None] | None = None,
     ) -> None:
         self.name = name
         self.socket = socket
@@ -101,7 +102,9 @@ class Listener:
         self._sessions: OrderedDict[bytes, PeerSession] = OrderedDict()
         self._route_by_fd: dict[int, bytes] = {}
         self._limiter = ConnectionLimiter(authenticator.limits_of(name))
-        self._monitor = ListenerMonitor(context, socket, self._limiter, self._refuse_peer, self._on_connection_closed)
+        self._monitor = ListenerMonitor(
+            context, socket, self._limiter, self._refuse_peer, self._on_connection_closed, on_peer_closed
+        )
         self._on_ready = on_ready or self._read_subscriptions
         self._on_subscribed = on_subscribed
         self._paused_until_us: int | None = None

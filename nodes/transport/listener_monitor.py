@@ -36,7 +36,8 @@ class ListenerMonitor:
     """Track the connections of one listening socket by file descriptor.
 
     `refuse` is called for each connection that fails before authentication or exceeds `bounds`. `on_end(fd)` is called
-    for each closed connection and returns whether that connection ever sent a message.
+    for each closed connection and returns whether that connection ever sent a message. `on_peer_closed(fd)` is also
+    called, unless this monitor closed the connection.
 
     libzmq reports successful handshakes without a descriptor, and does not report aborted ones. A connection that
     closes without a reason may therefore have been authenticated, had its key refused, or sent an invalid handshake.
@@ -57,15 +58,18 @@ class ListenerMonitor:
         limiter: ConnectionLimiter,
         refuse: RejectionCallback,
         on_end: Callable[[int], bool],
+        on_peer_closed: Callable[[int], None] | None = None,
     ) -> None:
         self._watched_socket = socket
         self.events = monitor(context, socket)
         self._poll_items = [(self.events, int(zmq.POLLIN))]
         self._report_refusal = refuse
         self._on_connection_end = on_end
+        self._on_peer_closed = on_peer_closed
         self._limiter = limiter
         self._open_connections: dict[int, _AcceptedConnection] = {}
         self._evicted_fds: set[int] = set()
+        self._shut_down_fds: set[int] = set()
         self._handshake_count = 0
         self._handshaking_fds: set[int] = set()
         self._key_refusals_by_host: Counter[str] = Counter()
@@ -101,6 +105,10 @@ class ListenerMonitor:
         return fd in self._open_connections or tcp_inspection.address_of(fd) != tcp_inspection.UNKNOWN_ADDRESS
 
     def _on_connection_closed(self, fd: int, now: ClockReading) -> None:
+        if fd in self._shut_down_fds:
+            self._shut_down_fds.remove(fd)
+        elif self._on_peer_closed is not None:
+            self._on_peer_closed(fd)
         connection, has_sent = self._open_connections.pop(fd, None), self._on_connection_end(fd)
         reason, self._failure_reason = self._failure_reason, None
         self._limiter.on_closed(fd)
@@ -149,21 +157,25 @@ class ListenerMonitor:
             self.read_connection_events()
         connection = self._open_connections.get(fd)
         if connection is not None:
-            tcp_inspection.shut_down_connection(fd, connection.address)
+            self._shut_down(fd, connection)
 
     def close_all_except(self, spared: Collection[int]) -> None:
         """Close all connections except those in `spared`. Legitimate peers reconnect immediately."""
         for fd, connection in self._open_connections.items():
             if fd not in spared:
-                tcp_inspection.shut_down_connection(fd, connection.address)
+                self._shut_down(fd, connection)
 
     def _evict(self, excess: Iterable[ExcessConnection]) -> None:
         for fd, owner in excess:
             connection = self._open_connections.get(fd)
             if connection is not None:
                 self._evicted_fds.add(fd)
-                tcp_inspection.shut_down_connection(fd, connection.address)
+                self._shut_down(fd, connection)
                 self._report_refusal(rejection_log.TOO_MANY, connection.address, owner)
+
+    def _shut_down(self, fd: int, connection: _AcceptedConnection) -> None:
+        if tcp_inspection.shut_down_connection(fd, connection.address):
+            self._shut_down_fds.add(fd)
 
     def close(self) -> None:
         """Stop monitoring. Call this before closing the listening socket."""

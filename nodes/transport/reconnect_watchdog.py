@@ -16,6 +16,7 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
+from nodes.transport.exit_detector import ExitDetector
 from nodes.transport.sockets import CALL_EVENTS, Context, Socket, decode_monitor_event, monitor, reconnect
 
 RECONNECT_AFTER_US: Final = 250_000
@@ -32,6 +33,7 @@ class _OutgoingConnection:
     """
 
     events: Socket
+    exit_detector: ExitDetector | None
     lost_us: int | None = None
     logged_endpoint: str | None = None
     failing_since_us: int | None = None
@@ -45,9 +47,10 @@ class Reconnector:
         self._context = context
         self._connections: dict[Socket, _OutgoingConnection] = {}
 
-    def watch_socket(self, socket: Socket) -> None:
+    def watch_socket(self, socket: Socket, exit_detector: ExitDetector | None = None) -> None:
         """Start monitoring the socket, so that it is reconnected when necessary."""
-        state = self._connections[socket] = _OutgoingConnection(monitor(self._context, socket, CALL_EVENTS))
+        events = monitor(self._context, socket, CALL_EVENTS)
+        state = self._connections[socket] = _OutgoingConnection(events, exit_detector)
         self._loop.register(state.events, partial(self._on_ready, state))
 
     def unwatch_socket(self, socket: Socket) -> None:
@@ -81,8 +84,10 @@ class Reconnector:
         return len(abandoned)
 
     def _on_ready(self, state: _OutgoingConnection, now: ClockReading) -> None:
-        for frames in drain(state.events):
-            event, _ = decode_monitor_event(frames)
+        events = [decode_monitor_event(frames)[0] for frames in drain(state.events)]
+        if state.exit_detector is not None:
+            state.exit_detector.on_events(events, now)
+        for event in events:
             state.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 if state.logged_endpoint is not None:

@@ -79,6 +79,7 @@ CALL_EVENTS: Final = (
     zmq.EVENT_CONNECTED
     | zmq.EVENT_CONNECT_DELAYED
     | zmq.EVENT_CONNECT_RETRIED
+    | zmq.EVENT_CLOSED
     | zmq.EVENT_DISCONNECTED
     | zmq.EVENT_HANDSHAKE_SUCCEEDED
 )
@@ -110,6 +111,9 @@ CONNECT_TIMEOUT_MS: Final = 500
 Without it, the kernel would retry with a backoff of up to half a minute, which would delay recovery after a link comes
 back.
 """
+
+BEACON_RECONNECT_IVL_MS: Final = 10
+"""A backup reconnects sooner than other peers, because a refused connection starts a failover (R5)."""
 
 RECONNECT_IVL_MS: Final = 50
 RECONNECT_IVL_MAX_MS: Final = 500
@@ -308,9 +312,10 @@ def bind_beacon_publisher(context: Context, endpoint: str, security: SocketSecur
 
 def subscribe_to_beacons(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's heartbeats to its backups (beacons)."""
-    return _connect_subscriber(
-        context, endpoint, b"", peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX
-    )
+    sub = _create_socket(context, zmq.SUB, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
+    sub.set(zmq.SUBSCRIBE, b"")
+    sub.set(zmq.RECONNECT_IVL, BEACON_RECONNECT_IVL_MS)
+    return _connect(sub, endpoint, peer, security)
 
 
 # --- repair and acknowledgements, the witness

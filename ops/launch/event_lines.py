@@ -115,7 +115,7 @@ def _takeover_text(epoch: Plain, previous_primary: str, polled_outage_s: float) 
     cause = "restart" if epoch["cause"] == "start" else epoch["cause"]
     # A server logs only the silence since it started, so its figure is too low if it was down itself.
     if cause != "restart" and polled_outage_s <= logged_s + POLLING_ERROR_S:
-        duration = f"{logged_s:.2f} s after the last heartbeat from {previous_primary}"
+        duration = f"{logged_s:.2f} s after the last contact with {previous_primary}"
     else:
         duration = f"after about {max(polled_outage_s, 1):.0f} s without a primary"
     return f"{cause}: server {epoch['primary']} is primary, {duration} (epoch {epoch['epoch']})"

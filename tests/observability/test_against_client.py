@@ -27,7 +27,7 @@ from nodes.transport.sockets import context
 from ops.cluster.status_polling import fetch_status
 from tests.api.browser import Browser
 from tests.api.client import running_api
-from tests.process.running_cluster import POLL_S, metrics, wait_for, wait_for_exit
+from tests.process.running_cluster import POLL_S, last_failover_s, metrics, wait_for, wait_for_exit
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.timing
@@ -135,7 +135,7 @@ def test_failover_times_and_latencies_match_the_measurements_of_a_client(tmp_pat
             outages_before_s = faculty_outages_s(running)
             measured_s.append(time_failover())
             running.wait_ready()
-            exported_s.append(last_exported_failover_s(running))
+            exported_s.append(last_failover_s(running.active()["http"]))
             check_faculty_outage(running, faculty_outages_s(running) - outages_before_s, exported_s[-1])
 
         latencies_s, shown_s = wait_for(lambda: read_system_page(browser, len(client.results)), "every request")
@@ -149,15 +149,6 @@ def test_failover_times_and_latencies_match_the_measurements_of_a_client(tmp_pat
             print(f"p{percent}: client {client_s:.4f}, page {page_s}")  # noqa: T201
             assert max(0, client_s - slack_s) < page_s * ROUNDING
             assert page_s <= client_s * ROUNDING
-
-
-def last_exported_failover_s(running):
-    """Return the total time of the latest failover, as the primary exports it."""
-    totals_s = {}
-    for name, value in metrics(running.active()["http"]).items():
-        if match := re.match(r'rsm_recent_failover_seconds\{epoch="(\d+)"', name):
-            totals_s[int(match[1])] = totals_s.get(int(match[1]), 0) + value
-    return totals_s[max(totals_s)]
 
 
 def faculty_outages_s(running):

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -256,6 +257,27 @@ def metrics(http: str) -> dict[str, float]:
         connection.close()
     samples = (line.rpartition(" ") for line in text.splitlines() if not line.startswith("#"))
     return {name: float(value) for name, _, value in samples}
+
+
+def last_failover_s(http: str) -> float:
+    """Return the total time of the latest failover, as a server exports it for the dashboard."""
+    totals_s: dict[int, float] = {}
+    for name, value in metrics(http).items():
+        if match := re.match(r'rsm_recent_failover_seconds\{epoch="(\d+)"', name):
+            totals_s[int(match[1])] = totals_s.get(int(match[1]), 0) + value
+    return totals_s[max(totals_s)]
+
+
+def reset_connections(config: ClusterConfig) -> int:
+    """Reset every ZeroMQ connection to the servers and the witness. Return their number, which is 0 without root."""
+    if os.geteuid() != 0 or shutil.which("ss") is None:
+        return 0
+    endpoints = [config.witness.endpoint]
+    for server in config.servers:
+        endpoints += [server.requests, server.heartbeats, server.batches, server.beacons, server.repair]
+    destinations = " or ".join(f"dst {urlsplit(endpoint).netloc}" for endpoint in endpoints)
+    command = ["ss", "--kill", "--tcp", "--numeric", "--no-header", "state", "established", destinations]
+    return len(subprocess.run(command, capture_output=True, check=False).stdout.splitlines())
 
 
 def ignored(http: str) -> float:

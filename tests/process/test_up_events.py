@@ -24,7 +24,7 @@ from tests.process.test_up import up
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 
-TAKEOVER = r"server b is primary, (\d+\.\d\d) s after the last heartbeat from a \(epoch \d+\)"
+TAKEOVER = r"server b is primary, (\d+\.\d\d) s after the last contact with a \(epoch \d+\)"
 
 
 class Console:

@@ -80,7 +80,7 @@ class TimingConfig:
     """Protocol intervals and timeouts in milliseconds, except `hb_liveness`, which counts heartbeats.
 
     The defaults suit a single host or a LAN (docs/internals/replication.md). Safety never depends on these values;
-    availability and lease-based reads (replication rule R7) do. Raises ConfigError if they conflict.
+    availability does. Raises ConfigError if they conflict.
     """
 
     beacon_ms: int = 50

@@ -65,7 +65,7 @@ def test_console_reports_failover_and_lost_redundancy_until_the_server_rejoins()
     console = Console()
     console.epochs.append(epoch(4, "failover", "b", "b", silence_ms=510, promote_ms=20))
     assert console.poll("b") == [
-        "failover: server b is primary, 0.53 s after the last heartbeat from a (epoch 4)",
+        "failover: server b is primary, 0.53 s after the last contact with a (epoch 4)",
         "second copy lost: only server b stores new events",
     ]
     console.epochs.append(epoch(5, "grow", "b", "ab"))
@@ -75,7 +75,7 @@ def test_console_reports_failover_and_lost_redundancy_until_the_server_rejoins()
 def test_switchover_is_one_line_if_the_old_primary_rejoins():
     console = Console()
     console.epochs.append(epoch(4, "switchover", "b", "b", silence_ms=30, promote_ms=10))
-    assert console.poll("ab") == ["switchover: server b is primary, 0.04 s after the last heartbeat from a (epoch 4)"]
+    assert console.poll("ab") == ["switchover: server b is primary, 0.04 s after the last contact with a (epoch 4)"]
     console.epochs.append(epoch(5, "grow", "b", "ab"))
     assert console.poll("ab", seconds=10) == []
 

@@ -1,0 +1,88 @@
+"""A backup takes over at once if the primary's process exits, but not if only its connections close (R5)."""
+
+from __future__ import annotations
+
+import time
+from contextlib import contextmanager
+
+import pytest
+
+from ops.config.directory import log_directory, read_process_ids
+from tests.process.running_cluster import aulario, cluster, reset_connections, wait_for
+from tests.unit.ops.command import json_lines
+
+GRACE_MS = 3_000
+SETTINGS = {
+    "AULARIO_TIMING_STALL_MS": str(GRACE_MS - 1),
+    "AULARIO_TIMING_SHRINK_MS": str(GRACE_MS),
+    "AULARIO_TIMING_GRACE_MS": str(GRACE_MS),
+}
+
+
+@contextmanager
+def settled_cluster(directory, *options):
+    with cluster(directory / "c", "--faculties", 1, *options, settings=SETTINGS) as running:
+        time.sleep(GRACE_MS / 1_000)  # a witness allows no takeover this soon after its start (R16)
+        yield running
+
+
+def book(running):
+    result = aulario("request", "--dir", running.directory, "--faculty", 1, "Physics", 1, 0, "--new")
+    assert result.returncode == 0, result.stderr
+
+
+def epochs(running):
+    events = json_lines(aulario("log", "export", running.active()["data"]).stdout)
+    return [event["body"] for event in events if event["type"] == "EpochStarted"]
+
+
+def epoch_causes(running):
+    return [epoch["cause"] for epoch in epochs(running)]
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("security", ["curve", "none"])
+def test_backup_takes_over_from_a_killed_primary_without_a_timeout(tmp_path, security):
+    with settled_cluster(tmp_path, "--security", security) as running:
+        book(running)
+        running.kill(running.active()["pid"])
+        successor = running.active()["name"]
+        takeover = epochs(running)[-1]
+        assert takeover["cause"] == "failover"
+        assert takeover["silence_ms"] < GRACE_MS / 2
+        log = (log_directory(running.directory) / f"server-{successor}.log").read_text()
+        assert log.index("lost contact with the primary") < log.index("took over as primary")
+
+
+def test_reset_connections_cause_no_failover(tmp_path):
+    with settled_cluster(tmp_path) as running:
+        for _ in range(5):
+            if not reset_connections(running.config):
+                pytest.skip("resetting connections needs root and ss (iproute2)")
+            book(running)
+        assert "failover" not in epoch_causes(running)
+
+
+def test_primary_that_reopens_its_ports_for_a_key_change_is_not_replaced(tmp_path):
+    with settled_cluster(tmp_path) as running:
+        log = log_directory(running.directory) / "server-a.log"
+        for done in range(3):
+            assert aulario("keys", "rotate", "server:a", "--dir", running.directory).returncode == 0
+            wait_for(lambda done=done: log.read_text().count("sockets reopened") > done, "reopened sockets")
+            book(running)
+        assert "failover" not in epoch_causes(running)
+
+
+@pytest.mark.parametrize("primary", ["a", "b"])
+def test_restart_of_the_whole_cluster_keeps_its_primary(tmp_path, primary):
+    with cluster(tmp_path / "c", "--faculties", 0, "--servers", 2, "--profile", "slow") as running:
+        if primary == "b":
+            assert aulario("switchover", "--dir", running.directory).returncode == 0
+            running.wait_ready()
+        assert running.stop() == 0
+        running.start()
+        assert running.active()["name"] == primary
+        assert "failover" not in epoch_causes(running)
+        # The backup must start later, or it would take over from a primary that is slow to open its log.
+        started = [name for name in read_process_ids(running.directory) if name.startswith("server-")]
+        assert started[0] == f"server-{primary}"
