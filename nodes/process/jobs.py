@@ -61,7 +61,9 @@ class JobMetrics:
             ("rsm_job_last_success_timestamp_seconds", "last_success_s", "When a background job last succeeded, or 0."),
             ("rsm_job_last_error_timestamp_seconds", "last_error_s", "When a background job last failed, or 0."),
         ):
-            gauge = GaugeMetricFamily(metric, description, labels=["name"])
+            gauge = GaugeMetricFamily(
+                metric, f"{description} By name: backup, snapshot, mail or certificate.", labels=["name"]
+            )
             for name, job in jobs.items():
                 gauge.add_metric([name], getattr(job, field) or 0)
             yield gauge

@@ -106,6 +106,8 @@ def _record_outcome(config: ClusterConfig, error: str | None) -> None:
 
 
 def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: bool) -> None:
+    if target.is_symlink() and not target.exists():
+        raise CommandExit(f"{target} links to {target.readlink()}, which is missing; mount its disk", UNREACHABLE)
     local_logs = local_log_directories(config)
     started_us = time.time_ns() // 1_000
     servers = fetch_cluster_status(config)["servers"]  # before copying, so that later events do not count as missing

@@ -31,9 +31,8 @@ REQUESTS = (
 def create_cluster(directory):
     aulario("init", "--dir", directory, "--faculties", 1, "--base-port", find_free_base_port())
     write_certificate(directory, HOST)
-    path = directory / "aulario.toml"
-    text = path.read_text().replace('name = "a"\n', f'name = "a"\nweb_host = "{HOST}"\n', 1)
-    path.write_text(f'{text}\n[web]\ncertificate = "rooms.pem"\nkey = "rooms.key"\n')
+    with (directory / "aulario.toml").open("a") as file:
+        file.write('[web]\ncertificate = "rooms.pem"\nkey = "rooms.key"\n')
 
 
 @click.command(help=__doc__)
@@ -44,12 +43,13 @@ def main(connections):
         directory = Path(stack.enter_context(TemporaryDirectory())) / "c"
         resource.setrlimit(resource.RLIMIT_NOFILE, (1_024, hard_limit))
         create_cluster(directory)
-        interface = local_web_interface(stack.enter_context(cluster(directory, pages=True)).config)
+        running = stack.enter_context(cluster(directory, "--web-listen", HOST, pages=True))
+        interface = local_web_interface(running.config)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
         process = Path(f"/proc/{read_process_ids(directory)['web']}")
         operator, tls = Client(interface.url, "en"), client_context()
         link = aulario("web", "link", "--dir", directory).stdout.strip()
-        operator.sign_in(link.replace(interface.browser_url, interface.url))
+        operator.sign_in(link)
 
         began_s = time.monotonic()
         for number in range(connections):

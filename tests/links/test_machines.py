@@ -257,7 +257,7 @@ def test_machine_moves_to_a_new_address(machines):
     assert json.loads(machines.run("a", "aulario status -o json"))["diagnosis"]["causes"] == []
     machines.kill("a")
     book(machines, "b", "Biology")
-    wait_for_programs(machines, "b", ["Algebra", "Biology"])
+    assert programs_on(machines, "b") == {"Algebra", "Biology"}
 
 
 def test_all_machines_are_restored_from_a_backup(machines):

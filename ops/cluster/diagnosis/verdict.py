@@ -77,6 +77,8 @@ def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
     causes.sort(key=lambda cause: cause.is_warning)
 
     verdict, summary = _find_verdict(cluster, has_fault=has_fault)
+    if verdict == HEALTHY and causes:
+        summary = Text("healthy_with_warnings", count=len(causes))
     return Diagnosis(
         verdict,
         translate(f"verdicts.{summary.key}", **summary.fields),

@@ -215,7 +215,10 @@ def test_faculty_is_a_risk_only_once_it_has_run(tmp_path, monkeypatch):
     cluster = Cluster(tmp_path, monkeypatch, None)
     cluster.stop("faculty-1")
     cluster.config.faculty(1).data.mkdir()
-    assert ("healthy: " in cluster.status().stdout, cluster.state("faculty-1")) == (True, "off")
+    assert (
+        "healthy: the cluster serves, but has a warning" in cluster.status().stdout,
+        cluster.state("faculty-1"),
+    ) == (True, "off")
     assert cluster.warnings().startswith("warning: never started: faculty-1\n")
     DirectoryLock(cluster.config.faculty(1).data).release()
     assert ("at risk: " in cluster.status().stdout, cluster.state("faculty-1")) == (True, "dead")
