@@ -21,6 +21,7 @@ from ops.rooms.operator_requests import (
     send_and_print_reply,
     validate_request,
 )
+from ops.rooms.options.read_position import read_position_retry_option
 from ops.services.correction_effects import BookingCommand, DryRunResult, applied_effects, dry_run, requests_rejected_by
 from ops.services.corrections import find_concurrent_changes
 from ops.services.effect_records import effects_to_json
@@ -32,6 +33,7 @@ from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_op
 from ops.terminal.output import JSON, print_json, printable_text
 from ops.terminal.time_zone import current_moment, today
 from ops.terminal.wrapping import echo
+from ops.text.actors import person_in_words
 from ops.text.corrections import closures_in_words, section_state_in_words
 from ops.text.effects import effects_in_words
 from ops.text.translations import get_translations
@@ -43,6 +45,7 @@ from projections.rooms.commands import (
     Release,
     Result,
 )
+from projections.rooms.decisions.read_position import overtaking_seq
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -65,7 +68,7 @@ class SubmissionOptions(NamedTuple):
 
 
 class CorrectionDraft(NamedTuple):
-    """A correction, the state from which it was built, and the command line that retries it.
+    """A correction, its term's calendar, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
     look up its result by id. `during_option` is the option `--during` as it was given. `question` asks for a
@@ -75,7 +78,6 @@ class CorrectionDraft(NamedTuple):
     command: CorrectPlacements | Release
     retry_command: str
     calendar: TermCalendar | None
-    seq: int
     problem: str = ""
     during_option: str = ""
     question: str = ""
@@ -84,9 +86,7 @@ class CorrectionDraft(NamedTuple):
     def from_history(
         history: RequestHistory, command: CorrectPlacements, retry_command: str, problem: str = ""
     ) -> CorrectionDraft:
-        return CorrectionDraft(
-            command, retry_command, find_term_calendar(history, command.term, {}), history.seq, problem
-        )
+        return CorrectionDraft(command, retry_command, find_term_calendar(history, command.term, {}), problem)
 
 
 def build_draft_from_log(
@@ -102,7 +102,8 @@ def build_draft_from_log(
 def retry_options(command: CorrectPlacements, sender: SubmissionOptions) -> tuple[str, ...]:
     """Return the options that every retry command ends with."""
     transaction = pasteable_option("--transaction-id", command.transaction_id)
-    return transaction, sender.cluster.cluster_flag, principal_retry_option(sender.principal)
+    position = read_position_retry_option(command.read_seq)
+    return position, transaction, sender.cluster.cluster_flag, principal_retry_option(sender.principal)
 
 
 def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
@@ -197,18 +198,12 @@ def _build_reply_details(
 def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
     """Yield the lines that follow a refusal: the sections that changed or have no room, or the moves to make first."""
     command, reason = draft.command, refusal.reason
+    if refusal.code == OVERTAKEN and command.read_seq:
+        describe = partial(_describe_concurrent_changes, command=command, seq=overtaking_seq(reason))
+        yield from map(printable_text, read_once_committed(sender.cluster, None, describe) or ())
+        yield "Nothing was changed. Check the booking, and repeat the change if it is still needed."
     if isinstance(command, Release):
         return
-    if refusal.code == OVERTAKEN and draft.seq:
-        concurrent_changes = query_longest_log(
-            sender.cluster,
-            RequestHistory(),
-            lambda history: find_concurrent_changes(history, command, draft.seq),
-            quiet=True,
-        )
-        for old_section, new_section in concurrent_changes:
-            yield printable_text(f"was          {old_section.names[0]}: {section_state_in_words(old_section, ENGLISH)}")
-            yield printable_text(f"is now       {old_section.names[0]}: {section_state_in_words(new_section, ENGLISH)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
         yield "First move the other term's meetings, then close the room again:"
         find_moves = partial(moves_needed_in_other_terms, command=command)
@@ -225,3 +220,14 @@ def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: Subm
             yield from (printable_text(f"no room      {name}") for name in names)
         remedy = "" if command.amendments else " Add --allow-unplaced to leave those meetings without a room."
         yield f"Nothing was changed.{remedy}"
+
+
+def _describe_concurrent_changes(history: RequestHistory, command: CorrectPlacements | Release, seq: int) -> list[str]:
+    """Describe how a command's bookings changed after they were read. `seq` is the event that the refusal names."""
+    lines = []
+    for old_section, new_section in find_concurrent_changes(history, command, command.read_seq):
+        lines.append(f"was          {old_section.names[0]}: {section_state_in_words(old_section, ENGLISH)}")
+        lines.append(f"is now       {old_section.names[0]}: {section_state_in_words(new_section, ENGLISH)}")
+    if 0 < seq <= history.seq and (person := person_in_words(history, seq, ENGLISH)):
+        lines.append(f"changed by   {person}")
+    return lines

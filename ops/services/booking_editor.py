@@ -48,7 +48,7 @@ from projections.rooms.domain.term_calendar import (
 class BookingEditor:
     """Builds the corrections of one booking. Methods raise InvalidCorrection.
 
-    `base` supplies the correction's id, term, actor and reason.
+    `base` supplies the correction's id, term, actor and reason, and the position at which `booking` was read.
     """
 
     def __init__(self, booking: BookingState, base: CorrectPlacements) -> None:
@@ -328,6 +328,11 @@ class SelectedMeetings(NamedTuple):
         weekdays = [span[0] // SLOTS_A_DAY for span in meetings(hours) if _slots_to_minutes(*span) == (start, end)]
         return weekdays if day.weekday() in weekdays else []
 
+    def select_in(self, editor: BookingEditor) -> SelectedMeetings:
+        """Select the same meetings in a later version of the booking."""
+        day, start, _ = self.occurrence
+        return editor.select_meeting(day, start, (), self.room, includes_later=self.includes_later)
+
     def cancel(self) -> CorrectPlacements:
         """Cancel the meetings. A booking that loses them all is kept, because a release could not be undone."""
         command = self._build_amendment(cancels=True)
@@ -414,7 +419,7 @@ def build_release_command(
         limited = scope.apply_to_command(base, booking.calendar)
     if rooms:
         return limited._replace(changes=tuple(Change(faculty_id, transaction_id, room, "") for room in rooms))
-    release = Release(transaction_id, faculty_id, base.actor, base.reason)
+    release = Release(transaction_id, faculty_id, base.actor, base.reason, read_seq=base.read_seq)
     if booking is None or not release_needs_calendar(scope):
         return release._replace(since=limited.since, since_minute=limited.since_minute, first=first)
     editor = BookingEditor(booking, base)

@@ -7,7 +7,8 @@ from datetime import date
 from typing import NamedTuple, TypeAlias
 
 from ops.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
-from projections.rooms.commands import Change, CorrectPlacements, PlacementChange
+from projections.rooms.commands import Change, CorrectPlacements, PlacementChange, Release
+from projections.rooms.decisions.read_position import bookings_named_by
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
@@ -122,12 +123,18 @@ def room_search(base: CorrectPlacements, key: SectionKey) -> CorrectPlacements:
 
 
 def sections_in_correction(
-    history: RequestHistory, command: CorrectPlacements, seq: int | None = None
+    history: RequestHistory, command: CorrectPlacements | Release, seq: int | None = None
 ) -> dict[SectionKey, PlacedSection]:
-    """Return the sections that a correction names, as they were after event `seq` or are now."""
-    keys = {(change.faculty_id, change.transaction_id) for change in command.changes}
-    keys |= {(amendment.faculty_id, amendment.transaction_id) for amendment in command.amendments}
-    sections = PlacementQuery(history, command.term, seq).sections if keys else ()
+    """Return the sections that a correction or release names, as they were after event `seq` or are now."""
+    keys = set(bookings_named_by(command))
+    if isinstance(command, Release):
+        bookings = history.bookings_with_id(command.transaction_id, command.faculty_id)
+        term = max(bookings, key=lambda booking: booking.number).term if bookings else None
+    else:
+        term = history.terms.get(command.term)
+    if not keys or term is None or (seq is not None and seq < term.opened_seq):
+        return {}
+    sections = PlacementQuery(history, term.name, seq).sections
     return {key: section for section in sections if (key := (section.faculty_id, section.transaction_id)) in keys}
 
 
@@ -138,7 +145,9 @@ class ConcurrentChange(NamedTuple):
     current_section: PlacedSection | None
 
 
-def find_concurrent_changes(history: RequestHistory, command: CorrectPlacements, seq: int) -> list[ConcurrentChange]:
+def find_concurrent_changes(
+    history: RequestHistory, command: CorrectPlacements | Release, seq: int
+) -> list[ConcurrentChange]:
     """Return the sections of a correction that have changed since event `seq`."""
     if seq >= history.seq:
         return []

@@ -54,6 +54,7 @@ from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
 from tests.replay.activated_history import add_activated_history
 from tests.replay.second_level_history import add_requests_history, add_second_level_history
+from tests.replay.third_level_history import add_third_level_history
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 
@@ -136,6 +137,7 @@ def full_history() -> Driver:
     add_second_level_history(driver)
     add_requests_history(driver)
     restore_meeting_in_pause(driver)
+    add_third_level_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))

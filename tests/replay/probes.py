@@ -14,6 +14,7 @@ from es.machine import Accepted, Refused
 from projections.rooms import commands
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Reinstate, Release, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import Quotas
@@ -83,6 +84,7 @@ def probes_for(history, exchanges, random):
     for term in open_terms:
         probes += _occupancy_probes(history, term, random)
         probes += _term_probes(history, term)
+        probes += _position_probes(history, term, random)
     if history.programs and open_terms:
         probes += _quota_probes(history, open_terms, random)
     for booking in history.pending_requests():
@@ -128,6 +130,22 @@ def _notes_of(history, term):
     """Return the term's events that concern no single request, by sequence number."""
     notes = {seq: history.event_summary(seq) for seq in range(term.opened_seq, history.seq + 1)}
     return {seq: note for seq, note in notes.items() if note and ("term", term.name) in note.body}
+
+
+def _position_probes(history, term, random):
+    """Release bookings from the position of their last change, and from the one before it."""
+    if history.directory.format_level < POSITIONS_LEVEL:
+        return
+    activated_seq = max(history.event_seqs(types=["FormatLevelRaised"]))
+    dated_seqs = [seq for seq, note in _notes_of(history, term).items() if note.type == "TermDated"]
+    bookings = [booking for booking in history.bookings_in_rooms(term) if booking.state == "confirmed"]
+    for booking in random.sample(bookings, min(2, len(bookings))):
+        changed_seqs = [step.seq for step in booking.timeline() if step.kind in ("Corrected", "Reinstated")]
+        last_seq = max([activated_seq, *dated_seqs, *changed_seqs])
+        release = Release(booking.transaction_id, booking.faculty_id, OPERATOR, "probe", read_seq=last_seq)
+        yield Probe(release, {"code": commands.RELEASED})
+        if last_seq > activated_seq:
+            yield Probe(release._replace(read_seq=last_seq - 1), {"code": commands.OVERTAKEN})
 
 
 def _term_probes(history, term):

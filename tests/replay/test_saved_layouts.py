@@ -13,16 +13,19 @@ import pytest
 from es.log.snapshot import Snapshot, catch_up, restore, state_digest
 from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.log import grant_from_log
+from projections.rooms.commands import Release
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
+from tests.replay.third_level_history import IMPORTED, OPERATOR
 
 SNAPSHOT_DIGESTS = {
     "rooms-people": {("state", "rooms 4"): "4fa91053858acf6e", ("history", "4"): "f9fa810717788f5b"},
     "rooms-moments": {("state", "rooms 4"): "78b9641d04498c46", ("history", "4"): "9c368f47668d994b"},
+    "rooms-positions": {("state", "rooms 4"): "8a460fb7e5718894", ("history", "4"): "6ff7b328022733a5"},
 }
 """By log, projection and layout. When the saved data changes, increment the layout and record the new digest here."""
 
@@ -113,6 +116,20 @@ def test_stored_snapshots_of_format_level_2_have_the_moments_and_the_meetings_th
     }
     assert [section.fit.seats for section in query.over_capacity_sections()] == [900]
     assert history.bookings_with_id("offered")[0].is_undone
+
+
+def test_stored_snapshots_of_format_level_3_have_the_last_changes() -> None:
+    history = restored_history("rooms-positions")
+    snapshots = msgpack.unpackb(gzip.decompress((LOGS_DIR / "rooms-positions.snapshots.gz").read_bytes()))
+    state, _ = projections()
+    with open_stored_log("rooms-positions") as log:
+        restore(state, Snapshot(log.commit_seq(), log.head().hash, snapshots[state.name]))
+    [booking] = history.bookings_with_id("by both")
+    release = Release("by both", 1, OPERATOR, "test", read_seq=booking.number)
+    answers = [
+        state.machines["rooms"].decide(release._replace(attribution=each), 0).answer for each in (IMPORTED, None)
+    ]
+    assert [answer.reason.values["seq"] for answer in answers] == list(booking.revision_seqs)
 
 
 def test_stored_snapshots_have_the_mail_position() -> None:

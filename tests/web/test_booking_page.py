@@ -381,3 +381,41 @@ def test_weekly_hours_for_a_single_date_are_refused_with_advice(book):
     page.click("Edit the booking")
     page.goto(f"{page.url}?cuando=Tue 10-12")
     assert "cannot repeat; request a weekly series" in page.text("main")
+
+
+def test_outdated_preview_is_planned_again(site, browse, term):
+    times = "--when", "Tue 10-12", "--from", "2026-10-20", "--until", "2026-10-20"
+    [result] = site.rows("request", "Algebra", 1, 0, "--faculty", 1, "--term", term, *times, "--transaction-id", term)
+    page = browse(
+        f"/reunion/cancelar?solicitud={result['recibo']['seq'] - 1}&fecha=2026-10-20&hora=10:00", language="en"
+    )
+    site.run("change", term, "--until", "2026-10-27")
+    page.submit()
+    assert "confirm again" in page.text("[role=alert]")
+    assert page.count("#conflicts") == 1
+    apply(page)
+    assert meetings(page)[-2:] == ["October 20 10:00–12:00 cancelled", f"October 27 10:00–12:00 {term}-1"]
+
+
+def test_preview_is_shown_again_if_the_term_got_longer(site, book, term):
+    page = book("Algebra")
+    page.click("Cancel…")
+    page.submit()
+    site.run("term", "dates", term, "2026-08-24", "2026-11-20")
+    page.submit()
+    assert "confirm again" in page.text("[role=alert]")
+    apply(page)
+    assert meetings(page)[-1] == f"November 17 10:00–12:00 {term}-1"
+
+
+def test_release_form_is_shown_again_if_the_booking_changed(site, book, term):
+    page = book("Algebra", "Tue 10-12", "--transaction-id", term)
+    booking_url = page.url
+    page.goto(f"{booking_url}/liberar")
+    page.fill("#motivo", "no students")
+    site.run("change", term, "--seats", 90)
+    page.submit()
+    assert "confirm again" in page.text("[role=alert]")
+    assert f"{term}-2" in page.text("#chosen")
+    page.submit()
+    assert page.url == booking_url

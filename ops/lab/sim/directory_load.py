@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Generator
 from datetime import timedelta
 from hashlib import sha256
-from itertools import count
+from itertools import count, pairwise
 from typing import Any, TypeAlias
 
 from es.replication.effects import Refusal
@@ -23,6 +23,7 @@ from projections.rooms.commands import (
     ACCEPTED,
     BUSY,
     INVALID,
+    Amendment,
     Answer,
     CorrectPlacements,
     OpenTerm,
@@ -35,6 +36,7 @@ from projections.rooms.commands import (
     SetTermRules,
     TermChangeResult,
 )
+from projections.rooms.decisions.read_position import overtaking_seq
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
@@ -74,6 +76,8 @@ class DirectoryLoad(RoomsLoad):
         """The session that each link began."""
         self._request_outcomes: dict[str, tuple[Result, int | None]] = {}
         self._latest_request_id = ""
+        self._read_seqs: dict[int, int] = {}
+        """For each event that changed the shared booking, the position at which it was planned."""
 
     def start(self, cluster: SimulatedCluster) -> None:
         super().start(cluster)
@@ -104,6 +108,8 @@ class DirectoryLoad(RoomsLoad):
             first_outcome = self._request_outcomes.setdefault(command.transaction_id, (answer, seq))
             if first_outcome != (answer, seq):
                 raise InvariantViolation("I5", f"{command} got {answer} after {first_outcome}")
+        if isinstance(command, CorrectPlacements) and command.read_seq and answer.status == ACCEPTED and seq:
+            self._check_no_update_is_lost(command.read_seq, seq)
         # With `at`, a reinstatement ends with a correction, and the reply names that event.
         if isinstance(command, Release | Reinstate) and command.at is None and seq is not None:
             self.journal.record_receipt(seq, "Released" if isinstance(command, Release) else "Reinstated", command)
@@ -112,6 +118,12 @@ class DirectoryLoad(RoomsLoad):
             client.target, client.command = node, None
             self._answered_seqs[name] = seq or 0
             self.cluster.call_later(self.random.randint(*THINK_US), self._continue_script, client, answer)
+
+    def _check_no_update_is_lost(self, read_seq: int, seq: int) -> None:
+        self._read_seqs[seq] = read_seq
+        for earlier, later in pairwise(sorted(self._read_seqs)):
+            if self._read_seqs[later] < earlier:
+                raise InvariantViolation("I6", f"event {later} was planned before event {earlier} changed its booking")
 
     def _continue_script(self, client: SimulatedClient, answer: Any) -> None:
         if not self.stopped:
@@ -167,6 +179,7 @@ class DirectoryLoad(RoomsLoad):
             yield build_change_command(position)
             yield from self._generate_request_commands(name)
             yield from self._generate_undo_commands(name)
+            yield from self._generate_conditional_changes(name)
 
     def _generate_request_commands(self, name: int) -> Script:
         """Ask for a room, and end the latest request of either interface in one of the ways that it can end."""
@@ -208,6 +221,20 @@ class DirectoryLoad(RoomsLoad):
         later_weeks = (Period(weeks=parse_week_ranges(["5-53"])),)
         yield Reinstate(transaction_id, ADDED_FACULTY, REGISTRAR, "undone", self._answered_seqs[name], at=later_weeks)
         yield release._replace(is_undo=True)
+
+    def _generate_conditional_changes(self, name: int) -> Script:
+        """Change a booking that both interfaces share. Each learns of changes only when it is overtaken."""
+        requirements = Requirements(hours=parse_meeting_times(["TU 08:00-10:00"]))
+        yield Reserve(
+            "shared", ADDED_FACULTY, "", 0, "course 0", DATED_TERM, 1, 0, fit=requirements, accept=True, by_name=True
+        )
+        read_seq = self._answered_seqs[name]
+        for _ in range(3):
+            change_id = f"web-{next(self._request_ids)}"
+            amendments = (Amendment(ADDED_FACULTY, "shared", name=change_id),)
+            change = CorrectPlacements(change_id, DATED_TERM, REGISTRAR, "renamed", amendments=amendments)
+            answer = yield change._replace(read_seq=read_seq)
+            read_seq = overtaking_seq(answer.reason) or read_seq
 
 
 def _hash_secret(secret: str) -> str:

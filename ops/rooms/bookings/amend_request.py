@@ -21,6 +21,7 @@ from ops.rooms.correction_submission import (
 from ops.rooms.options.booking_times import parse_dates_option
 from ops.rooms.options.correction_scope import ScopeOptions
 from ops.rooms.options.meeting_times import parse_hours_option, parse_weeks_option
+from ops.rooms.options.read_position import choose_read_seq
 from ops.services.booking_editor import BookingEditor
 from ops.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.terminal.abbreviations import expand_abbreviated_id
@@ -82,6 +83,7 @@ def amend_request(
     values: NewValues,
     limits: ScopeOptions,
     transaction_id: str | None,
+    read_seq: int | None,
     reason: str | None,
     is_dry_run: bool,
 ) -> None:
@@ -108,7 +110,11 @@ def amend_request(
             history, expand_abbreviated_id(changed, history.transaction_ids(faculty_id)), faculty_id, term
         )
         base = CorrectPlacements(
-            transaction_id or str(uuid4()), lifecycle.term, str(actor), reason or values.default_reason
+            transaction_id or str(uuid4()),
+            lifecycle.term,
+            str(actor),
+            reason or values.default_reason,
+            read_seq=choose_read_seq(read_seq, history.seq),
         )
         retry_command = pasteable_command(
             "change",

@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from es.name_validation import normalize_nfc
+from ops.rooms.options.read_position import read_position_option
 from ops.rooms.options.request_options import DayOptions, parse_detail_options
 from ops.terminal.options import DATE, NAME, ClusterOptions, cluster_options
 from ops.terminal.output import JSON, TABLE, output_option
@@ -40,6 +41,7 @@ from projections.rooms.domain.catalog import SEATS_MAX
 @click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The request's faculty, if its id is ambiguous.")
 @click.option("--term", type=NAME, help="The request's term, if its id is ambiguous.")
 @click.option("--transaction-id", type=NAME, metavar="TX", help="Retry an earlier change, given its complete id.")
+@read_position_option
 @click.option("--as", "principal", metavar="PRINCIPAL", help="Authenticate as operator:NAME or faculty:ID.")
 @output_option(TABLE, JSON)
 def change(change_id: str, cluster: ClusterOptions, principal: str | None, output: str, **options: Any) -> None:
@@ -83,6 +85,7 @@ def change(change_id: str, cluster: ClusterOptions, principal: str | None, outpu
         values=values,
         limits=ScopeOptions(days.first, days.last, is_whole_term=days.whole_term, during=options["during"]),
         transaction_id=options["transaction_id"],
+        read_seq=options["read_seq"],
         reason=options["reason"],
         is_dry_run=options["is_dry_run"],
     )

@@ -20,8 +20,9 @@ from ops.rooms.correction_submission import (
 )
 from ops.rooms.operator_requests import FACULTY_ID, as_option, principal_retry_option
 from ops.rooms.options.correction_scope import ScopeOptions, scope_options
+from ops.rooms.options.read_position import choose_read_seq, read_position_option, read_position_retry_option
 from ops.services.booking_editor import build_release_command, release_needs_calendar
-from ops.services.correction_scope import InvalidCorrection
+from ops.services.correction_scope import WHOLE_TERM, InvalidCorrection
 from ops.services.logged_settings import current_configuration
 from ops.terminal.abbreviations import expand_abbreviated_id, may_be_abbreviated
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -37,7 +38,7 @@ from ops.terminal.output import JSON, TABLE, output_option, printable_text
 from ops.terminal.wrapping import echo
 from projections.rooms.commands import CorrectPlacements, Release
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import RELEASED, RequestHistory
 from projections.rooms.queries.effects import current_booking
 
 
@@ -48,6 +49,7 @@ class _LoggedTransaction(NamedTuple):
     term: str | None = None
     booking: BookingState | None = None
     seq: int = 0
+    is_released: bool = False
 
 
 @click.command()
@@ -65,6 +67,7 @@ class _LoggedTransaction(NamedTuple):
 @scope_options
 @click.option("--reason", type=NAME, required=True, help="The reason, which is recorded in the log.")
 @click.option("--transaction-id", "change_id", type=NAME, metavar="TX", help="Retry a cancellation with this id.")
+@read_position_option
 @dry_run_option
 @as_option
 @cluster_options
@@ -77,6 +80,7 @@ def release(
     limits: ScopeOptions,
     reason: str,
     change_id: str | None,
+    read_seq: int | None,
     is_dry_run: bool,
     principal: Principal,
     cluster: ClusterOptions,
@@ -105,13 +109,23 @@ def release(
     config, scope = current_configuration(cluster), limits.to_scope()
     require_valid_name("--reason", reason)
     known = _look_up_transaction(transaction, faculty_id, cluster)
+    is_retry = read_seq is not None
+    # Only a cancellation depends on the booking: without further meetings, it becomes a release.
+    if release_needs_calendar(scope):
+        read_seq = choose_read_seq(read_seq, known.seq)
+        if is_retry and known.is_released:
+            scope = WHOLE_TERM  # the servers repeat the reply to the first release
     if known.booking is None and release_needs_calendar(scope):
         problem = (
             f"no log on this machine has a confirmed allocation {printable_text(known.id)} of faculty {faculty_id}"
         )
         raise CommandExit(f"{problem}; cancelling meetings needs one", REFUSED)
     base = CorrectPlacements(
-        change_id or str(uuid.uuid4()), term or known.term or config.current_term, str(principal), reason
+        change_id or str(uuid.uuid4()),
+        term or known.term or config.current_term,
+        str(principal),
+        reason,
+        read_seq=read_seq or 0,
     )
     try:
         command = build_release_command(base, (faculty_id, known.id), known.booking, scope, (room,) if room else ())
@@ -120,9 +134,7 @@ def release(
         command, problem = base, error.text(ENGLISH)
         if change_id is None or is_dry_run:
             raise CommandExit(printable_text(problem), REFUSED) from None
-    if isinstance(command, Release) and release_needs_calendar(scope):
-        limits = ScopeOptions(is_whole_term=True)  # no meeting remains, so a retry will find no booking to look up
-    options = list(limits.retry_options())
+    options = [*limits.retry_options(), read_position_retry_option(base.read_seq)]
     if room is not None:
         options += pasteable_option("--room", room), pasteable_option("--term", base.term)
     if not isinstance(command, Release):
@@ -130,7 +142,7 @@ def release(
     retry_command = _retry_command(
         ReleaseRequest(known.id, faculty_id, reason), cluster.cluster_flag, principal, *options
     )
-    draft = CorrectionDraft(command, retry_command, known.booking and known.booking.calendar, known.seq, problem)
+    draft = CorrectionDraft(command, retry_command, known.booking and known.booking.calendar, problem)
     submit_correction(draft, SubmissionOptions(principal, cluster, output, is_dry_run))
 
 
@@ -150,9 +162,11 @@ def _look_up_transaction(transaction: str, faculty_id: int, cluster: ClusterOpti
             transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
         except CommandExit as error:
             return error  # raising it would look like a missing log
-        term = next((booking.term.name for booking in history.bookings_with_id(transaction_id, faculty_id)), None)
+        bookings = history.bookings_with_id(transaction_id, faculty_id)
+        term = next((booking.term.name for booking in bookings), None)
         term, booking = current_booking(history, faculty_id, transaction_id) or (term, None)
-        return _LoggedTransaction(transaction_id, term, booking, history.seq)
+        is_released = booking is None and any(each.state == RELEASED for each in bookings)
+        return _LoggedTransaction(transaction_id, term, booking, history.seq, is_released)
 
     try:
         result = query_current_log(cluster, RequestHistory(), find_in_history)

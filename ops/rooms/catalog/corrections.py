@@ -25,6 +25,7 @@ from ops.rooms.correction_submission import (
 from ops.rooms.operator_requests import as_option
 from ops.rooms.options.correction_scope import ScopeOptions, option_group, scope_options
 from ops.rooms.options.meeting_times import parse_hours_option
+from ops.rooms.options.read_position import choose_read_seq, read_position_option
 from ops.services.correction_scope import InvalidCorrection
 from ops.services.corrections import CorrectionBuilder
 from ops.services.displaced_sections import moves_back_to_reopened_rooms
@@ -63,6 +64,7 @@ class _CorrectionOptions(NamedTuple):
 
     reason: str
     transaction_id: str | None
+    read_seq: int | None
     is_dry_run: bool
     principal: Principal
     cluster: ClusterOptions
@@ -83,6 +85,7 @@ _correction = option_group(
     _CorrectionOptions,
     click.option("--reason", type=NAME, required=True, help="The reason, which is recorded in the log."),
     click.option("--transaction-id", type=NAME, metavar="TX", help="Retry an earlier correction with this id."),
+    read_position_option,
     dry_run_option,
     as_option,
     cluster_options,
@@ -294,6 +297,7 @@ def _draft_undo(
     if seq is None:
         who = f"{caller.name} ({base.actor})" if caller.name else base.actor
         raise CommandExit(printable_text(f"{who} has made no correction; give the SEQ of the one to undo"), REFUSED)
+    base = base._replace(read_seq=choose_read_seq(options.read_seq, history.seq))
     flags = "--whole-term" if now is None else "", pasteable_option("--reason", options.reason)
     retry_command = pasteable_command("room undo", (seq,), *flags, *retry_options(base, options.submission_options))
     try:
@@ -311,7 +315,7 @@ def _draft_undo(
         remedy = "add --whole-term" if options.is_dry_run else f"undo this undo, then undo {seq} with --whole-term"
         echo(f"note: the meetings on {days} stay as they were; to change them too, {remedy}", err=True)
     is_own = note.actor == base.actor and is_made_by(history, seq, caller)
-    draft = CorrectionDraft.from_history(history, command, retry_command)
+    draft = CorrectionDraft.from_history(history, command._replace(read_seq=base.read_seq), retry_command)
     return draft if is_own else draft._replace(question=f"Event {seq} is not your own change. Undo it?")
 
 
@@ -330,18 +334,19 @@ def _draft_room_correction(
 ) -> CorrectionDraft:
     """Build a correction of some rooms. Raise click.UsageError or CommandExit."""
     config, scope = current_configuration(options.cluster), limits.to_scope()
-    base = options.empty_correction(config.current_term if term is None else term)
-    retry_command = pasteable_command(
-        verb,
-        rooms,
-        *flags,
-        *limits.retry_options(),
-        pasteable_option("--reason", options.reason),
-        pasteable_option("--term", base.term),
-        *retry_options(base, options.submission_options),
-    )
+    empty_correction = options.empty_correction(config.current_term if term is None else term)
 
     def build_draft(history: RequestHistory) -> CorrectionDraft:
+        base = empty_correction._replace(read_seq=choose_read_seq(options.read_seq, history.seq))
+        retry_command = pasteable_command(
+            verb,
+            rooms,
+            *flags,
+            *limits.retry_options(),
+            pasteable_option("--reason", options.reason),
+            pasteable_option("--term", base.term),
+            *retry_options(base, options.submission_options),
+        )
         try:
             return CorrectionDraft.from_history(
                 history, build_command(CorrectionBuilder(history, base, scope)), retry_command

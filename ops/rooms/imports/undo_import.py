@@ -146,18 +146,18 @@ def _stop_and_undo(
     cluster: ClusterOptions, preview: _Preview, make_preview: Callable[[str], _Preview]
 ) -> tuple[UndoPlan, list[ImportChange]]:
     """Return the plan that was sent, and the changes that the servers refused. Raises UndoIncomplete."""
-    plan, import_id = preview.plan, preview.imported.import_id
+    import_id = preview.imported.import_id
     sender = UndoSender(Sender(cluster.load_configuration()))
     # The log is read again, so as not to stop another import that began while the user was reading the preview.
-    find_stop = partial(build_stop_request, imported=preview.imported, plan=plan)
+    find_stop = partial(build_stop_request, imported=preview.imported, plan=preview.plan)
     if stop := query_current_log(cluster, RequestHistory(), find_stop):
         sender.stop_import(*stop)
     has_continued = partial(has_import_continued, import_id=import_id, after_seq=preview.seq)
     if query_current_log(cluster, RequestHistory(), has_continued):
         echo("note: the import was still sending; it was stopped, and its later changes are undone too", err=True)
-        plan = make_preview(import_id).plan
+        preview = make_preview(import_id)
     with progress_reporter("undoing changes") as report:
-        return plan, sender.send_steps(plan, import_id, report)
+        return preview.plan, sender.send_steps(preview.plan, import_id, preview.seq, report)
 
 
 def _print_changes(changes: Sequence[ImportChange], output: str) -> None:

@@ -31,7 +31,7 @@ from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from ops.text.room_ranges import abbreviate_room_ids
-from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectPlacements, Result
+from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
@@ -130,7 +130,7 @@ class BulkSubmission:
         self.withdrawn_ids: set[str] = set()
         """The transaction ids of the missing rows that have been released or dismissed."""
         self.move_refusal: str | None = None
-        """Why the servers refused moves or amendments. Nothing more is sent; preview the import again."""
+        """Why the servers refused moves, amendments or a release. Nothing more is sent; preview the import again."""
         self.is_halted = False
         """True if submission stopped early for a reason other than a signal."""
         self._request_batches: Sequence[Sequence[ImportedRequest]]
@@ -321,8 +321,8 @@ class BulkSubmission:
                 if isinstance(answer, Res):
                     self.move_refusal = answer.reason or answer.status
                     return False
-            else:
-                self._release_allocation(transaction_id, faculty_id, ROW_MISSING)
+            elif not self._release_allocation(transaction_id, faculty_id, ROW_MISSING):
+                return False
             self.withdrawn_ids.add(self._bookings_to_withdraw.popleft().transaction_id)
         return True
 
@@ -332,7 +332,11 @@ class BulkSubmission:
             batch, changes = corrections[0].amendments, corrections[0].changes
             principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
             command = corrections[0]._replace(
-                term=self._import_target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
+                term=self._import_target.term,
+                actor=str(principal),
+                reason=ROW_CHANGED,
+                since=self._first_day,
+                read_seq=self._read_seq,
             )
             answer = self._ask_primary(correction_request(command), principal)
             if isinstance(answer, Res):
@@ -363,16 +367,30 @@ class BulkSubmission:
                     row.result if row.seq else self.results.get(row.wish.transaction_id)
                     for row in self._rows_by_superseded_allocation[allocation]
                 ]
-                if all(response is not None and response.status == ACCEPTED for response in successors):
-                    self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED)
+                if not all(response is not None and response.status == ACCEPTED for response in successors):
+                    continue
+                if not self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED):
+                    return False
             self._pending_replacements.popleft()
         return not self._pending_replacements
 
-    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str) -> None:
-        request = ReleaseRequest(transaction_id, faculty_id, reason, since=self._first_day, by_import=True)
+    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str) -> bool:
+        """Release a booking. Return False if it has changed since the preview."""
+        request = ReleaseRequest(
+            transaction_id, faculty_id, reason, since=self._first_day, by_import=True, read_seq=self._read_seq
+        )
         answer = self._ask_primary(request, self._principal_for_faculty(faculty_id))
+        if isinstance(answer, Res) and answer.code == OVERTAKEN:
+            self.move_refusal = answer.reason or answer.status
+            return False
         if not isinstance(answer, Res) or answer.code != RELEASED:
             raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
+        return True
+
+    @property
+    def _read_seq(self) -> int:
+        # Without an id, the primary could not tell the import's own changes from those of others.
+        return self.preview.seq if self.import_id else 0
 
     @property
     def _require_operator(self) -> Principal:
@@ -388,6 +406,7 @@ class BulkSubmission:
             str(self._require_operator),
             MOVED_FOR_LIST,
             changes=changes,
+            read_seq=self._read_seq,
             since=self._first_day,
         )
         answer = self._ask_primary(correction_request(correction), self._require_operator)

@@ -29,14 +29,15 @@ class UndoStep(NamedTuple):
     command: Release | Reinstate | CorrectPlacements
     changes: Sequence[ImportChange]
 
-    def request(self, import_id: str) -> RegistrarRequest:
+    def request(self, import_id: str, read_seq: int) -> RegistrarRequest:
+        """Return the message. `read_seq` is the position at which the import's changes were read."""
         command, attribution = self.command, Attribution(undone_import_id=import_id)
         if isinstance(command, CorrectPlacements):
-            return correction_request(command._replace(attribution=attribution))
+            return correction_request(command._replace(attribution=attribution, read_seq=read_seq))
         fields = command.transaction_id, command.faculty_id, command.reason
         if isinstance(command, Reinstate):
             return ReinstateRequest(*fields, command.released_seq, attribution, at=command.at)
-        return ReleaseRequest(*fields, by_import=True, attribution=attribution, at=command.at)
+        return ReleaseRequest(*fields, by_import=True, attribution=attribution, at=command.at, read_seq=read_seq)
 
     def refused_changes(self, answer: object) -> list[ImportChange]:
         """Return the changes with their obstacle if `answer` is a refusal, and otherwise none."""

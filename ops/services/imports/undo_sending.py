@@ -57,10 +57,12 @@ class UndoSender:
     def stop_import(self, request: DirectoryRequest, role: Principal) -> None:
         self._check_answer(self._sender.send(request, role))
 
-    def send_steps(self, plan: UndoPlan, import_id: str, on_progress: Callable[[int, int], None]) -> list[ImportChange]:
+    def send_steps(
+        self, plan: UndoPlan, import_id: str, read_seq: int, on_progress: Callable[[int, int], None]
+    ) -> list[ImportChange]:
         """Return the changes that the servers refused. `on_progress` gets the numbers of finished and of all steps."""
         refused = []
-        messages = ((step.request(import_id), principal(step.command.actor)) for step in plan.steps)
+        messages = ((step.request(import_id, read_seq), principal(step.command.actor)) for step in plan.steps)
         for number, answer in enumerate(self._sender.send_all(messages)):
             self._check_answer(answer)
             refused += plan.steps[number].refused_changes(answer)

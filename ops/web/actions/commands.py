@@ -19,13 +19,21 @@ from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.operator_client import RegistrarRequest, Request, ServerAnswer
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import PlacementsRequest, ProgramRequest, RegistrarAnswer, Res
+from nodes.rooms.wire.schema import (
+    CorrectRequest,
+    PlacementsRequest,
+    ProgramRequest,
+    RegistrarAnswer,
+    ReleaseRequest,
+    Res,
+)
 from ops.cluster.grants.model import GrantRefused
 from ops.services.server_requests import is_unanswered
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
+from projections.rooms.decisions.read_position import overtaking_seq
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.history.store import CONFIRMED, HELD
@@ -196,9 +204,12 @@ class CommandSender:
     ) -> ServerAnswer | None:
         sender = self._sender_for(person)
         start = partial(start_thread, lambda: sender.send(request, role))
-        answer = await self._send_unless_in_flight((sender.caller, role, request), start, on_start, wait_s)
+        key = sender.caller, role, _without_position(request)
+        answer = await self._send_unless_in_flight(key, start, on_start, wait_s)
         if isinstance(answer, RegistrarAnswer) and answer.receipt is not None:
             await self._follower.wait_for_seq(answer.receipt.seq)  # so that the next page shows the change
+        if isinstance(answer, Res) and overtaking_seq(answer.reason):
+            await self._follower.positions.confirm()  # so that the caller can show what has changed
         return None if answer is None or is_unanswered(answer) else answer
 
     async def _send_unless_in_flight(
@@ -244,3 +255,10 @@ def start_thread(send: Callable[[], _T]) -> asyncio.Future[_T]:
 
     threading.Thread(target=send_and_set_result, daemon=True).start()  # a pending reply must not delay shutdown
     return asyncio.wrap_future(answer)
+
+
+def _without_position(request: Request) -> Request:
+    """Return what identifies a request. A repeated call reads a later position, but is the same request."""
+    if isinstance(request, ReleaseRequest | CorrectRequest | PlacementsRequest):
+        return request._replace(read_seq=0)
+    return request

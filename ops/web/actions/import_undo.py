@@ -76,7 +76,8 @@ class UndoJob:
                     return None
             if has_import_continued(self.follower.history, imported.import_id, self.planned_seq):
                 plan = await self._plan_again(imported.import_id)
-            refused = await start_thread(partial(sender.send_steps, plan, imported.import_id, self._set_progress))
+            send = partial(sender.send_steps, plan, imported.import_id, self.planned_seq, self._set_progress)
+            refused = await start_thread(send)
         except (UndoIncomplete, UndoRefused):
             return None
         await self._wait_for_events(sender)
@@ -84,6 +85,7 @@ class UndoJob:
 
     async def _plan_again(self, import_id: str) -> UndoPlan:
         history = self.follower.history
+        self.planned_seq = history.seq
         imported = await read_import_changes(self.workers, history, import_id, whole_term=self.whole_term)
         is_allowed = may_undo_import(self.person, imported)
         plan = await preview_undo(self.config, history, imported, self.person) if is_allowed else None

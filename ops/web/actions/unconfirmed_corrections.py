@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeAlias
 from urllib.parse import urlencode
+from uuid import uuid4
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -14,6 +15,7 @@ from starlette.responses import RedirectResponse, Response
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
 from ops.services.correction_effects import require_previewed_outcome
+from ops.services.correction_scope import InvalidCorrection
 from ops.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
 from ops.services.term_dates import find_term_calendar
 from ops.text.corrections import section_state_in_words
@@ -22,7 +24,7 @@ from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.actions.uploads import Uploads
 from ops.web.live.log_follower import LogFollower
 from ops.web.server import translations_for
-from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
+from projections.rooms.commands import UNAVAILABLE, CorrectPlacements, ReasonCode
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -40,6 +42,9 @@ RESTORE_MEETING: Final = "restaurar"
 
 NO_PREVIEW: Final = "NO_PREVIEW"
 """A code used only by the pages, for a preview that failed because no local log is readable."""
+
+Planner: TypeAlias = Callable[[], CorrectPlacements]
+"""Builds the correction that a user asked for from the current state. Raises InvalidCorrection."""
 
 
 class CorrectionOrigin(NamedTuple):
@@ -64,7 +69,8 @@ class PendingCorrection:
     """A previewed correction.
 
     - `command`: names every room, so that the servers apply what the preview showed
-    - `seq`: the event whose state the preview showed
+    - `replan`: builds it again if a booking changes meanwhile; None if the user must then start over
+    - `is_outdated`: whether a booking has changed, so that it can no longer be confirmed
     - `is_sent`: whether an attempt with an unknown outcome may have been applied
     - `result_seq`: None until the servers accept it; then its event, or 0 if nothing had to change
     - `ignored_today`: whether an older server applied it to past meetings too
@@ -72,12 +78,13 @@ class PendingCorrection:
 
     origin: CorrectionOrigin
     command: CorrectPlacements
-    seq: int
+    replan: Planner | None
     calendar: TermCalendar | None
     before: Mapping[SectionKey, PlacedSection]
     sections: Sequence[BookingEffect]
     alternatives: Mapping[SectionKey, Sequence[Room]]
     rejected_requests: Sequence[RejectedRequest] = ()
+    is_outdated: bool = False
     is_sent: bool = False
     result_seq: int | None = None
     ignored_today: bool = False
@@ -91,13 +98,16 @@ class CorrectionPreviews:
         self.pending_corrections: Uploads[PendingCorrection] = Uploads()
         self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
 
-    async def preview(self, origin: CorrectionOrigin, command: CorrectPlacements) -> Response | Res:
+    async def preview(
+        self, origin: CorrectionOrigin, command: CorrectPlacements, replan: Planner | None
+    ) -> Response | Res:
         """Dry-run a correction. Return the redirect to its preview, or the refusal that it would get."""
         if refusal := refusal_if_too_large(command):
             return refusal
         history = self._history
-        seq, calendar = history.seq, find_term_calendar(history, command.term, {})
-        old_sections = sections_in_correction(history, command) if command.term in history.terms else {}
+        assert command.read_seq, "a previewed correction names the position at which it was planned"
+        calendar = find_term_calendar(history, command.term, {})
+        old_sections = sections_in_correction(history, command)
         result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head)
         if result is None:
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
@@ -106,7 +116,7 @@ class CorrectionPreviews:
         pending_correction = PendingCorrection(
             origin=origin,
             command=require_previewed_outcome(command, result),
-            seq=seq,
+            replan=replan,
             calendar=calendar,
             before=old_sections,
             sections=result.effects,
@@ -116,11 +126,34 @@ class CorrectionPreviews:
         key = self.pending_corrections.store(pending_correction)
         return RedirectResponse(f"{PATH}/{key}", 303)
 
+    async def preview_again(self, outdated: PendingCorrection, url: str) -> Response:
+        """Redirect to a new preview that also shows what has changed, or to `url` if the correction is now invalid."""
+        outdated.is_outdated = True
+        old_command, code = outdated.command, CHANGED
+        changes = find_concurrent_changes(self._history, old_command, old_command.read_seq)
+        try:
+            command = outdated.replan() if outdated.replan else None
+        except InvalidCorrection:
+            command = None
+        if command is not None:
+            command = command._replace(
+                transaction_id=str(uuid4()),
+                actor=old_command.actor,
+                reason=old_command.reason,
+                read_seq=self._history.seq,
+            )
+            result = await self.preview(outdated.origin, command, outdated.replan)
+            if not isinstance(result, Res):
+                url, code = result.headers["location"], ReasonCode.BOOKING_CHANGED
+        return self._redirect_with_changes(url, code, changes)
+
     def redirect_if_changed_since(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:
         """Return a redirect to `url` that shows both states, if a correction's sections changed after event `seq`."""
-        if not (result := find_concurrent_changes(self._history, command, seq)):
-            return None
-        query = urlencode({"rechazo": CHANGED, "cambios": self._conflicts.store(result)})
+        changes = find_concurrent_changes(self._history, command, seq)
+        return self._redirect_with_changes(url, CHANGED, changes) if changes else None
+
+    def _redirect_with_changes(self, url: str, code: str, changes: Sequence[ConcurrentChange]) -> Response:
+        query = urlencode({"rechazo": code, "cambios": self._conflicts.store(changes)})
         return RedirectResponse(f"{url}{'&' if '?' in url else '?'}{query}", 303)
 
     def conflict_rows(self, request: Request) -> list[tuple[str, str, str]]:

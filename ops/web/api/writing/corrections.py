@@ -144,7 +144,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         hours=_parse_during_field(body.during)
     )
     try:
-        command = _build_correction(api.history, CorrectPlacements(*name), body, scope)
+        command = _build_correction(api.history, CorrectPlacements(*name, read_seq=api.history.seq), body, scope)
     except InvalidCorrection as error:
         raise scope_error(error, scope, is_one_day=body.on is not None) from None
     problem = None

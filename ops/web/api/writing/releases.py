@@ -66,11 +66,13 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
     reason = "" if parameters.reason is None else validate_name("reason", parameters.reason)
     scope = parse_scope(parameters.first, parameters.until, parameters.on, parameters.whole_term)
     term, booking = current_booking(api.history, faculty_id, transaction_id) or ("", None)
+    # Only a cancellation depends on the booking: without further meetings, it becomes a release.
+    read_seq = api.history.seq if release_needs_calendar(scope) else 0
     if booking is None and release_needs_calendar(scope):
         if not _is_released(api.history, faculty_id, transaction_id):
             raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION)
         scope = CorrectionScope()  # the servers repeat the reply to the first release
-    base = CorrectPlacements(str(uuid4()), term, str(actor), reason)
+    base = CorrectPlacements(str(uuid4()), term, str(actor), reason, read_seq=read_seq)
     try:
         command = build_release_command(base, (faculty_id, transaction_id), booking, scope)
     except InvalidCorrection as error:

@@ -12,6 +12,7 @@ from nodes.rooms.wire.messages import FAILED, NOT_RETRIED, UNKNOWN, Res
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import ApiError, unavailable_error
 from projections.rooms.commands import BAD_FIELD, FORBIDDEN, INVALID, UNAVAILABLE, UNKNOWN_TERM, UNKNOWN_TRANSACTION
+from projections.rooms.decisions.read_position import overtaking_seq
 
 _STATUSES: Final[dict[str | None, int]] = {
     BAD_FIELD: 422,
@@ -47,6 +48,8 @@ def refusal_error(response: Res) -> ApiError:
     """Return the problem for a reply that is not a result."""
     if response.status == UNKNOWN or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED):
         return unavailable_error(response.reason or "the outcome is not known yet")
+    if overtaking_seq(response.reason):  # the call is still valid, and its repetition is planned from the new state
+        return unavailable_error(str(response.reason))
     return ApiError(_STATUSES.get(response.code, 409), plain_reason(response) or response.status, code=response.code)
 
 

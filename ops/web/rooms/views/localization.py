@@ -14,13 +14,16 @@ from nodes.rooms.wire.schema import Res
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
-from projections.rooms.commands import DetailedReason
+from projections.rooms.commands import DetailedReason, ReasonCode
+from projections.rooms.decisions.read_position import overtaking_seq
 
 
 def redirect_with_refusal(form_url: str, answer: Res | None, translate: Translations) -> Response:
     """Redirect to a form with the refusal in the query string. `answer` is None if no reply has arrived."""
     query = {"rechazo": ""}
-    if answer is not None:
+    if answer is not None and overtaking_seq(answer.reason):
+        query = {"rechazo": ReasonCode.BOOKING_CHANGED}
+    elif answer is not None:
         query = {"rechazo": answer.code or answer.status, "detalle": translate_refusal(answer.reason, translate)}
         if number := blocking_request(answer):
             query["solicitada"] = str(number)
@@ -34,6 +37,8 @@ def blocking_request(refusal: Res) -> int | None:
 
 
 def refusal_in_words(answer: Res, translate: Translations) -> str:
+    if overtaking_seq(answer.reason):
+        return translate("refused.BOOKING_CHANGED")
     code = answer.code or answer.status
     problem = translate.table("refused").get(code) or translate("refused.other", code=code)
     return f"{problem} {translate_refusal(answer.reason, translate)}"

@@ -80,7 +80,7 @@ def booking_editor_for(request: Request, follower: LogFollower, lifecycle: Reque
     """Return a booking's editor. Its actor is empty if the user may not change the faculty's bookings."""
     person = current_user(request)
     actor = None if person is None else person.actor_for_faculty(lifecycle.faculty_id)
-    base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor or ""), "")
+    base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor or ""), "", read_seq=follower.history.seq)
     return BookingEditor(booking_of(follower.history, lifecycle.number), base)
 
 

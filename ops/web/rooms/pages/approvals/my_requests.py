@@ -17,7 +17,7 @@ from ops.services.booking_editor import BookingEditor, build_release_command
 from ops.services.correction_scope import CorrectionScope
 from ops.services.server_requests import command_to_request
 from ops.text.dates import meeting_in_words
-from ops.web.actions.commands import CommandSender
+from ops.web.actions.commands import CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
@@ -62,7 +62,13 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     async def show_booking(request: Request) -> Response:
         booking, translate = require_own_booking(request), translations_for(request)
         meetings = {_meeting_key(each): meeting_in_words(each, translate) for each in _future_meetings(booking)}
-        values = {"booking": booking, "meetings": meetings, "id": uuid4(), "all_meetings": ALL_MEETINGS}
+        values = {
+            "booking": booking,
+            "meetings": meetings,
+            "id": uuid4(),
+            "seq": history.seq,
+            "all_meetings": ALL_MEETINGS,
+        }
         return render_template(request, "rooms/my_request.html", 200, **values, **_template_functions(request, history))
 
     async def withdraw_request(request: Request) -> Response:
@@ -82,6 +88,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         translate, url = translations_for(request), request_url(booking.number)
         actor, reason = str(principals.faculty(booking.faculty_id)), translate("my_requests.cancel_reason")
         base = CorrectPlacements(str(form.get("id") or uuid4()), booking.term.name, actor, reason)
+        base = base._replace(read_seq=parse_displayed_seq(form, follower))
         command = _build_cancellation(booking, base, str(form.get("sesion", "")))
         if command is None:
             return RedirectResponse(f"{url}?rechazo=NO_FUTURE_MEETING", 303)

@@ -38,7 +38,7 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
-from projections.rooms.commands import NOT_FREE
+from projections.rooms.commands import NOT_FREE, CorrectPlacements
 from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import BookingState
@@ -110,7 +110,11 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
             return render_form({}, error.text(translate))
         reason = "times" if TIMES in edited else "enrollment" if ENROLLMENT in edited else "details"
         origin = CorrectionOrigin(AMEND, " / ".join(lifecycle.names), f"{url}/cambiar", url, url)
-        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")))
+
+        def replan() -> CorrectPlacements:
+            return booking_editor_for(request, follower, lifecycle).build_amendment(scope, **values)
+
+        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")), replan)
         if not isinstance(result, Res):
             return result
         if result.code == NOT_FREE and TIMES in edited:

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms.wire.schema import Res
-from ops.services.booking_editor import SelectedMeetings
+from ops.services.booking_editor import BookingEditor, SelectedMeetings
 from ops.services.correction_scope import InvalidCorrection
 from ops.text.dates import meeting_in_words
 from ops.text.meeting_times import prevent_line_breaks
@@ -34,6 +34,7 @@ from ops.web.rooms.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
     SelectedMeeting,
+    booking_editor_for,
     require_lifecycle_from_url,
     selected_meeting,
 )
@@ -103,16 +104,28 @@ def build_routes(
         return PageRoute(f"{MEETING_PATH}/{name}", handle_step, Access.FACULTIES)
 
     async def redirect_to_preview(
-        request: Request, selected: SelectedMeeting, kind: str, command: CorrectPlacements, result_url: str = ""
+        request: Request,
+        selected: SelectedMeeting,
+        kind: str,
+        edit: Callable[[BookingEditor], CorrectPlacements],
+        result_url: str = "",
     ) -> Response:
-        """Redirect to the preview. `result_url` shows the meeting afterwards, and is set if the step has a form."""
+        """Redirect to the preview of an edit. Raises InvalidCorrection.
+
+        `result_url` shows the meeting afterwards, and is set if the step has a form.
+        """
         translate, back_url = translations_for(request), selected.url
         if result_url:
             typed = [item for item in request.query_params.multi_items() if item[0] not in _TRANSIENT_FIELDS]
             back_url = f"{request.url.path}?{QueryParams(typed)}"
         subject = " / ".join(selected.editor.section_names)
         origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
-        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{kind}")))
+
+        def plan() -> CorrectPlacements:
+            command = edit(booking_editor_for(request, follower, selected.lifecycle))
+            return command._replace(reason=translate(f"preview.reasons.{kind}"))
+
+        result = await previews.preview(origin, plan(), plan)
         return redirect_with_refusal(back_url, result, translate) if isinstance(result, Res) else result
 
     async def ask_what_to_cancel(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
@@ -123,20 +136,25 @@ def build_routes(
     async def preview_cancellation(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
         if request.query_params.get(SCOPE_FIELD) == WHOLE_BOOKING:
             return RedirectResponse(f"{request_url(selected.lifecycle.number)}/liberar", 303)
-        return await redirect_to_preview(request, selected, CANCEL_MEETING, meetings.cancel())
+        return await redirect_to_preview(
+            request, selected, CANCEL_MEETING, lambda editor: meetings.select_in(editor).cancel()
+        )
 
     async def preview_restoration(request: Request) -> Response:
         selected = require_changeable_meeting(request, restores=True)
         try:
-            command = selected.editor.restore_meeting(selected.day, selected.start)
+            return await redirect_to_preview(
+                request, selected, RESTORE_MEETING, lambda editor: editor.restore_meeting(selected.day, selected.start)
+            )
         except InvalidCorrection as error:
             return _redirect_with_error(request, selected, error)
-        return await redirect_to_preview(request, selected, RESTORE_MEETING, command)
 
     async def move_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
         if destination := request.query_params.get("destino"):
             result_url = meeting_url(selected.lifecycle.number, selected.day, selected.start, destination)
-            return await redirect_to_preview(request, selected, MOVE_MEETING, meetings.move(destination), result_url)
+            return await redirect_to_preview(
+                request, selected, MOVE_MEETING, lambda editor: meetings.select_in(editor).move(destination), result_url
+            )
         times = meetings.times_in_same_room
         choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, times)
         choices = FreeRoomChoices(*([room for room in rooms if room.id != selected.room_id] for rooms in choices))
@@ -176,7 +194,7 @@ def build_routes(
             return render_form({error.name: error.message})
         except InvalidCorrection as error:
             return render_form({_ERROR_FIELDS.get(error.code, "desde"): _error_sentence(error, translate)})
-        added_times = editor.added_times(command)
+        added_times, destination = editor.added_times(command), ""
         # The servers choose the rooms of a booking that needs several at once, or that no single room can take.
         if len(times_by_overlap_count(placement.times for placement in editor.booking.placements)) <= 1:
             choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, added_times)
@@ -184,10 +202,15 @@ def build_routes(
             if free_ids and selected.room_id not in free_ids:
                 if params.get("destino") not in free_ids:
                     return render_form({}, choices)
-                command = editor.with_destination_room(command, params["destino"])
+                destination = params["destino"]
+
+        def reschedule(editor: BookingEditor) -> CorrectPlacements:
+            command = meetings.select_in(editor).reschedule(new_meeting, weekdays)
+            return editor.with_destination_room(command, destination) if destination else command
+
         first = next(iter(meetings.calendar.occurrences(added_times)), new_meeting)
         result_url = meeting_url(selected.lifecycle.number, first.day, first.start)
-        return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, command, result_url)
+        return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, reschedule, result_url)
 
     steps = (
         build_step_route("alcance", ask_what_to_cancel),

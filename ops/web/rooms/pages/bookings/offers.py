@@ -103,7 +103,9 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         if request.method != "POST":
             rooms = abbreviate_room_ids(lifecycle.rooms)
             return render_template(request, "rooms/offer_undo.html", lifecycle=lifecycle, rooms=rooms)
-        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("offer.undo_reason"))
+        base = CorrectPlacements(
+            str(uuid4()), lifecycle.term, str(actor), translate("offer.undo_reason"), read_seq=history.seq
+        )
         key = lifecycle.faculty_id, lifecycle.transaction_id
         release = build_release_command(base, key, booking_of(history, lifecycle.number), CorrectionScope.from_now())
         assert isinstance(release, Release), "only a part of a booking is released by a correction"

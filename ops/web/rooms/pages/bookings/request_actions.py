@@ -19,7 +19,7 @@ from ops.terminal.time_zone import current_moment
 from ops.text.dates import requested_times_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations
-from ops.web.actions.commands import CommandSender, principal_for_release
+from ops.web.actions.commands import CommandSender, parse_displayed_seq, principal_for_release
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
@@ -58,6 +58,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             story=lifecycle,
             chosen=[room for room in lifecycle.rooms if room in selected_rooms],
             id=fields.get("id") or str(uuid4()),
+            seq=fields.get("visto") or follower.history.seq,
             wrong=fields.get("mal"),
             typed=fields.get("motivo", ""),
             when=requested_times_in_words(booking.requirements.times, booking.calendar, translate),
@@ -86,11 +87,12 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         # The servers refuse a room that the request has left since.
         rooms = sorted(selected_rooms) if selected_rooms != set(lifecycle.rooms) else []
         base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
+        base = base._replace(read_seq=parse_displayed_seq(form, follower))
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = build_release_command(
             base, key, booking_of(follower.history, lifecycle.number), scope_from_form(form), rooms
         )
-        retry_url = f"{url}&id={quote(base.transaction_id)}" if rooms else url
+        retry_url = f"{url}&id={quote(base.transaction_id)}&visto={base.read_seq}"
         answer = await action.send(sender, command_to_request(command), principal)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)

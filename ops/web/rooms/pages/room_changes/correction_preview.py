@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import NamedTuple
 from urllib.parse import urlsplit
 from uuid import uuid4
@@ -22,7 +23,7 @@ from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.services.correction_effects import applied_effects, with_alternative_room
 from ops.services.correction_scope import CorrectionScope
-from ops.services.corrections import room_search
+from ops.services.corrections import find_concurrent_changes, room_search
 from ops.services.server_requests import ignored_start_date_warning
 from ops.terminal.time_zone import current_moment, today
 from ops.text.actors import actor_in_words
@@ -51,6 +52,7 @@ from ops.web.actions.unconfirmed_corrections import (
     CorrectionOrigin,
     CorrectionPreviews,
     PendingCorrection,
+    Planner,
 )
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
@@ -146,10 +148,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             return RedirectResponse(f"{url}?mal=motivo", 303)
         pending_correction.command = pending_correction.command._replace(reason=reason)
         command = _apply_form_choices(pending_correction, form)
-        if not pending_correction.is_sent and (
-            conflict := previews.redirect_if_changed_since(url, command, pending_correction.seq)
-        ):
-            return conflict
+        # The primary checks this too, but only from format level 3.
+        if not pending_correction.is_sent and find_concurrent_changes(follower.history, command, command.read_seq):
+            return await previews.preview_again(pending_correction, url)
         origin = pending_correction.origin
         action = PageAction(
             request, f"corrected a term: {origin.kind}", term=command.term, subject=origin.subject, reason=reason
@@ -171,15 +172,15 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             return RedirectResponse(url, 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         pending_correction.is_sent = answer is None
-        conflict = (
-            previews.redirect_if_changed_since(url, command, pending_correction.seq)
-            if answer and answer.code == OVERTAKEN
-            else None
-        )
-        return conflict or redirect_with_refusal(url, answer, translations_for(request))
+        if answer is not None and answer.code == OVERTAKEN:
+            return await previews.preview_again(pending_correction, url)
+        return redirect_with_refusal(url, answer, translations_for(request))
 
-    async def redirect_to_preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
-        result, translate = await previews.preview(origin, command), translations_for(request)
+    async def redirect_to_preview(
+        request: Request, origin: CorrectionOrigin, command: CorrectPlacements, replan: Planner | None = None
+    ) -> Response:
+        command = command._replace(read_seq=follower.history.seq)
+        result, translate = await previews.preview(origin, command, replan), translations_for(request)
         if not isinstance(result, Res):
             return result
         return _render_refusal_page(
@@ -236,9 +237,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             )
         base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("preview.reasons.find_room"))
         base = CorrectionScope.from_now().apply_to_command(base, section.calendar)
-        return await redirect_to_preview(
-            request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id))
-        )
+        plan = partial(room_search, base, (lifecycle.faculty_id, lifecycle.transaction_id))
+        return await redirect_to_preview(request, origin, plan(), plan)
 
     return [
         PageRoute(PATH + "/{key}", show_preview, Access.FACULTIES),

@@ -175,7 +175,7 @@ def build_routes(
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if action_name != MOVE and not form.get("elegida"):
             return RedirectResponse(f"{url}&mal=elegida", 303)
-        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, "", reason)
+        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, "", reason, read_seq=seq)
         try:
             builder = CorrectionBuilder(history, base, _parse_scope(form, translate), seq)
             command = _build_correction(builder, form, rooms, translate)
@@ -195,14 +195,24 @@ def build_routes(
             return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
         if not form.get("vista"):
             return await apply_correction(request, command, action_name, rooms, url, seq)
-        # The preview lists the sections that find no room, and the user decides. It gets an id of its own, because a
-        # form that is submitted again after Back describes another correction.
-        command = command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
-        if action_name == REOPEN:
-            command = command._replace(changes=moves_back_to_reopened_rooms(builder, rooms))
+
+        def for_preview(command: CorrectPlacements, builder: CorrectionBuilder) -> CorrectPlacements:
+            if action_name == REOPEN:
+                command = command._replace(changes=moves_back_to_reopened_rooms(builder, rooms))
+            # The preview lists the sections that find no room, and the user decides. It gets an id of its own, because
+            # a form that is submitted again after Back describes another correction.
+            return command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
+
+        def replan() -> CorrectPlacements:
+            builder = CorrectionBuilder(history, base, _parse_scope(form, translate))
+            return for_preview(_build_correction(builder, form, rooms, translate), builder)
+
+        command = for_preview(command, builder)
         subject = translate("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
         origin = CorrectionOrigin(action_name, subject or _rooms_title(room_map, rooms, translate), url)
-        result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(origin, command)
+        result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(
+            origin, command, replan
+        )
         return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
 
     async def apply_correction(

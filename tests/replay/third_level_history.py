@@ -1,0 +1,42 @@
+"""The part of the stored sample log that needs format level 3."""
+
+from __future__ import annotations
+
+from es.machine import Accepted
+from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, Reinstate, Release, Reserve, SetTermDates
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
+from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.requirements import Requirements
+from tests.unit.rooms.histories import LABELLED
+
+TERM, OPERATOR = "2031-2", "operator:ana"
+ROOT = Attribution("root", COMMAND)
+IMPORTED = ROOT._replace(import_id="import 3")
+
+
+def add_third_level_history(driver):
+    """Leave a term open whose bookings were last changed by a person, an import and an undo."""
+
+    def do(command, attribution=ROOT):
+        decision = driver.decide(command._replace(attribution=attribution))
+        assert isinstance(decision, Accepted), decision
+        return driver.batches[-1].last_seq
+
+    def amend(name, seats, attribution):
+        amendments = (Amendment(1, name, seats),)
+        do(CorrectPlacements(f"{name} {seats}", TERM, OPERATOR, "enrollment", amendments=amendments), attribution)
+
+    do(ChangeDirectory("upgrade", FormatLevelRaised(3), OPERATOR))
+    do(OpenTerm("open for positions", TERM, LABELLED.rooms[:2], OPERATOR))
+    do(SetTermDates("dates for positions", TERM, OPERATOR, "2031-08-04", "2031-09-26"))
+    for name, day in (("by hand", "MO"), ("by both", "TU"), ("by undo", "WE")):
+        requirements = Requirements(10, hours=parse_meeting_times([f"{day} 08:00-10:00"]), group=name)
+        do(Reserve(name, 1, "F1", 1, "P1", TERM, 1, 0, fit=requirements, accept=True))
+    amend("by hand", 11, ROOT)
+    amend("by both", 11, ROOT)
+    do(ChangeDirectory("import", ImportStarted("import 3", TERM, (1,)), OPERATOR), IMPORTED)
+    amend("by both", 12, IMPORTED)
+    released_seq = do(Release("by undo", 1, OPERATOR, "not in the list", by_import=True), IMPORTED)
+    do(Reinstate("by undo", 1, OPERATOR, "undone", released_seq), ROOT._replace(undone_import_id="import 3"))
