@@ -12,6 +12,7 @@ import pickle
 import time
 import traceback
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import Path
@@ -20,7 +21,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from es.machine import Accepted
+from es.machine import Accepted, Decision
 from nodes.rooms.wire.request_types import REQUEST_TYPES
 from projections.rooms.commands import (
     Amendment,
@@ -43,7 +44,6 @@ from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import OPERATOR_ACTOR
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.policies.best_fit import catalog_index
@@ -69,33 +69,33 @@ class Case(NamedTuple):
     is_accepted: bool = True
 
 
-def transaction_id(number):
+def transaction_id(number: int) -> str:
     return f"{number:08x}-0000-4000-8000-000000000000"
 
 
-def admin(kind, *values, term=TERM, **fields):
+def admin(kind: type[Any], *values: Any, term: str = TERM, **fields: Any) -> Any:
     return kind(f"{kind.__name__} {term} {len(values)}", term, OPERATOR_ACTOR, *values, **fields)
 
 
 class Campus:
     """A term in which three quarters of the rooms are fully booked."""
 
-    def __init__(self, sections, variant):
+    def __init__(self, sections: int, variant: str) -> None:
         self.sections, self.variant, self.seq = sections, variant, 0
         self.rooms = tuple(
             Room(f"R{number}", "classroom", f"B{number // 50}", 40) for number in range(sections // 15 + 20)
         )
         self.machine = RoomsMachine(Catalog.in_given_order(self.rooms))
 
-    def execute(self, command, is_accepted=True):
+    def execute(self, command: Any, is_accepted: bool = True) -> Decision:
         decision = self.machine.decide(command, NOW_US)
         assert isinstance(decision, Accepted) == is_accepted, decision.answer
-        for event in decision.events if is_accepted else ():
+        for event in decision.events if isinstance(decision, Accepted) else ():
             self.seq += 1
             self.machine.evolve(event, self.seq, NOW_US)
         return decision
 
-    def section(self, number, weekdays=(("MO", "WE", "FR"), ("TU", "TH"))):
+    def section(self, number: int, weekdays: Sequence[Sequence[str]] = (("MO", "WE", "FR"), ("TU", "TH"))) -> Reserve:
         room, slot = divmod(number % self.sections, SECTIONS_PER_ROOM)
         start, end = (room % 5 * 5, 35 + room // 5 % 5 * 5) if self.variant == "varied" else (0, 50)
         hour = 8 + slot // 2
@@ -118,7 +118,7 @@ class Campus:
             accept=True,
         )
 
-    def setup_commands(self):
+    def setup_commands(self) -> Iterator[Any]:
         yield ChangeDirectory("level", FormatLevelRaised(NEWEST_LEVEL), OPERATOR_ACTOR)
         yield OpenTerm("open", TERM, self.rooms, OPERATOR_ACTOR)
         yield admin(SetTermDates, "2027-02-01", "2027-05-28")
@@ -135,10 +135,9 @@ class Campus:
             transaction_id(self.sections - 1), 1, OPERATOR_ACTOR, "dropped", by_import=True, attribution=attribution
         )
 
-    def cases(self):
+    def cases(self) -> list[Case]:
         """Return commands that are each valid after `setup_commands`, with the most costly forms of each type."""
         rooms, released = self.rooms, transaction_id(self.sections - 1)
-        released_seq = self.machine.inventory.find_outcome(1, request_id_of(released)).released_seq
         names = tuple(room.id for room in rooms)
         moves = tuple(
             Change(1, transaction_id(number), names[number // SECTIONS_PER_ROOM], None) for number in range(1_200)
@@ -154,17 +153,17 @@ class Campus:
         )
         renamed_rooms = tuple(room._replace(id=f"{room.building} {room.id}") for room in rooms)
 
-        def correction(**fields):
+        def correction(**fields: Any) -> Any:
             return admin(CorrectPlacements, "flood", since=TODAY, **fields)
 
-        def room_list(new_rooms):
+        def room_list(new_rooms: tuple[Room, ...]) -> OpenTerm:
             return OpenTerm("list", TERM, new_rooms, OPERATOR_ACTOR)
 
         return [
             Case("request, checked for duplicates", self.section(2 * self.sections)._replace(checks=True)),
             Case("accept a proposal", Answer("held", 1, accept=True)),
             Case("release", Release(transaction_id(0), 1, OPERATOR_ACTOR, "dropped", since=TODAY)),
-            Case("reinstate", Reinstate(released, 1, OPERATOR_ACTOR, "undo", released_seq)),
+            Case("reinstate", Reinstate(released, 1, OPERATOR_ACTOR, "undo", released_seq=self.seq)),
             Case("move", correction(changes=moves[:1])),
             Case("refused move", correction(changes=(refused_move,)), is_accepted=False),
             Case("choose the current term", ChangeDirectory("current", CurrentTermChosen(TERM), OPERATOR_ACTOR)),
@@ -186,14 +185,14 @@ class Campus:
         ]
 
 
-def check_request_types(cases):
+def check_request_types(cases: Sequence[Case]) -> None:
     measured = {type(case.command) for case in cases}
     for request, row in REQUEST_TYPES.items():
         if (row.command or request) not in measured and request.__name__ not in NEVER_DECIDED:
             raise click.ClickException(f"no case measures {request.__name__}; add one to Campus.cases")
 
 
-def load_campus(sections, variant, states):
+def load_campus(sections: int, variant: str, states: Path) -> Campus:
     campus, path = Campus(sections, variant), states / f"{variant}-{sections}-{NEWEST_LEVEL}.pickle"
     if path.exists():
         campus.seq, snapshot = pickle.loads(path.read_bytes())
@@ -206,7 +205,7 @@ def load_campus(sections, variant, states):
     return campus
 
 
-def _print_pause(campus, case):
+def _print_pause(campus: Campus, case: Case) -> None:
     """Run a case in a child process, so that it leaves neither events nor cached results for the next."""
     if child := os.fork():
         if os.waitpid(child, 0)[1]:
@@ -236,9 +235,11 @@ def _print_pause(campus, case):
     help="Keep the terms here for later runs.",
 )
 @click.option("--child", is_flag=True, hidden=True)
-def bench(against, sizes, variants, rounds, states, child):
+def bench(
+    against: Path | None, sizes: Sequence[int], variants: Sequence[str], rounds: int, states: Path | None, child: bool
+) -> None:
     """Print the milliseconds of each command in its fastest round."""
-    if child:
+    if child and states:
         gc.disable()  # servers freeze their long-lived objects, so they do not pay for collecting them either
         campus = load_campus(sizes[0], variants[0], states)
         cases = campus.cases()
@@ -248,11 +249,12 @@ def bench(against, sizes, variants, rounds, states, child):
         return
     with TemporaryDirectory(prefix="aulario-bench-") as scratch:
         for sections in sizes:
-            _print_table(against, sections, variants, rounds, states or scratch)
+            _print_table(against, sections, variants, rounds, states or Path(scratch))
 
 
-def _print_table(against, sections, variants, rounds, states):
-    pauses, results = defaultdict(lambda: defaultdict(list)), defaultdict(set)
+def _print_table(against: Path | None, sections: int, variants: Sequence[str], rounds: int, states: Path) -> None:
+    pauses: dict[str, dict[tuple[str, str], list[float]]] = defaultdict(lambda: defaultdict(list))
+    results = defaultdict(set)
     for variant in variants:
         for checkout in alternating(against, rounds):
             output = checkout.python(

@@ -9,6 +9,7 @@ import json
 import resource
 import subprocess
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import click
 
@@ -17,17 +18,17 @@ from tests.bench.checkouts import THIS
 from tests.bench.large_term import room_id, rooms_csv, sections_csv
 
 
-def _day(offset):
+def _day(offset: int) -> str:
     return str(datetime.now(UTC).date() + timedelta(offset))
 
 
-def _children_seconds():
+def _children_seconds() -> float:
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
 @click.command()
 @click.option("--sections", default=30_000, type=click.IntRange(3_000, 30_000), show_default=True)
-def bench(sections):
+def bench(sections: int) -> None:
     """Print each command's processor time and exit status (3 means UNKNOWN), and the primary and epoch after it."""
     with THIS.cluster("async", "--profile", "default") as directory:
         rooms, more_rooms, rows = (directory.parent / name for name in ("rooms.csv", "more.csv", "sections.csv"))
@@ -35,7 +36,7 @@ def bench(sections):
         more_rooms.write_text(rooms_csv(sections) + "Annex,classroom,B00,20\n")
         rows.write_text(sections_csv(load_next_start_config(directory), range(sections)))
         closure = *map(room_id, range(50)), "--move", "--allow-unplaced", "--reason", "flood"
-        commands = {
+        commands: dict[str, tuple[str | Path, ...]] = {
             "open": ("term", "open", "T", "--rooms", rooms, "--yes"),
             "dates": ("term", "dates", "T", _day(-21), _day(84)),
             "import": ("import", rows, "--term", "T", "--yes"),

@@ -32,7 +32,7 @@ from projections.rooms.domain.term_calendar import (
 )
 from projections.rooms.domain.transaction_ids import decode_lookup_key, request_id_of
 from projections.rooms.event_encoding import event_of
-from projections.rooms.state.allocation_index import Schedule, schedule_of
+from projections.rooms.state.allocation_index import ScheduleKey, schedule_of
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
@@ -129,7 +129,7 @@ class _WeekNumberedBookings:
         for hold in state.holds.holds_in_term(term):
             requirements = events.recorded_requirements_of(hold.reserved) or ANY
             self._unindexed[hold.reserved.faculty_id, hold.request_id] = schedule_of(requirements)
-        self.calendars: dict[Schedule, TermCalendar] = {}
+        self.calendars: dict[ScheduleKey, TermCalendar] = {}
         """For each schedule, the calendar that gave its weeks their dates."""
         for schedule in (*term.index.by_schedule, *self._unindexed.values()):
             if weeks_in(schedule.hours):
@@ -137,9 +137,9 @@ class _WeekNumberedBookings:
                 if calendar is not None:
                     self.calendars[schedule] = calendar
 
-    def with_schedules(self, schedules: Collection[Schedule]) -> dict[TransactionKey, Schedule]:
+    def with_schedules(self, schedules: Collection[ScheduleKey]) -> dict[TransactionKey, ScheduleKey]:
         """Return the bookings that have one of these schedules, in the order in which they got their rooms."""
-        term, schedules_by_key = self._term, dict[bytes, Schedule]()
+        term, schedules_by_key = self._term, dict[bytes, ScheduleKey]()
         for schedule in schedules:
             schedules_by_key |= dict.fromkeys(term.index.by_schedule.get(schedule, ()), schedule)
         keys = filter(schedules_by_key.__contains__, term.allocation_keys())
@@ -203,7 +203,7 @@ def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings
 
 
 def _describe_bookings(
-    state: WriteModel, bookings: Mapping[TransactionKey, Schedule], days: Mapping[Schedule, date]
+    state: WriteModel, bookings: Mapping[TransactionKey, ScheduleKey], days: Mapping[ScheduleKey, date]
 ) -> tuple[dict[str, Any], str]:
     """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
     section_days = [

@@ -10,7 +10,7 @@ from projections.rooms.domain.meeting_times import Hours, weeks_in
 from projections.rooms.domain.requirements import Requirements
 
 
-class Schedule(NamedTuple):
+class ScheduleKey(NamedTuple):
     """The part of a request that determines how new term dates affect it. Many requests share one.
 
     `hours` is `Requirements.times`. The other fields are set only if those are limited to some weeks.
@@ -24,14 +24,14 @@ class Schedule(NamedTuple):
     term_start: str = ""
 
 
-weekly_schedule = lru_cache(maxsize=1_024)(Schedule)
+weekly_schedule = lru_cache(maxsize=1_024)(ScheduleKey)
 
 
-def schedule_of(requirements: Requirements) -> Schedule:
+def schedule_of(requirements: Requirements) -> ScheduleKey:
     hours = requirements.times
     if not weeks_in(hours):
         return weekly_schedule(hours)
-    return Schedule(
+    return ScheduleKey(
         hours,
         is_all_day=not requirements.hours,
         has_own_start=bool(requirements.first),
@@ -54,17 +54,17 @@ class AllocationIndex:
         self.all_week: list[bytes] = []
         self.by_program: dict[tuple[int, int], list[bytes]] = {}
         """The keys by faculty id and program id."""
-        self.by_schedule: dict[Schedule, dict[bytes, int]] = {}
+        self.by_schedule: dict[ScheduleKey, dict[bytes, int]] = {}
         """For each schedule and key, the bitmask of the rooms that the allocation has at all its times."""
 
-    def add(self, key: bytes, program: tuple[int, int], schedule: Schedule, rooms: int) -> None:
+    def add(self, key: bytes, program: tuple[int, int], schedule: ScheduleKey, rooms: int) -> None:
         if not schedule.hours:
             self.all_week.append(key)
             return
         self.by_program.setdefault(program, []).append(key)
         self.by_schedule.setdefault(schedule, {})[key] = rooms
 
-    def remove(self, key: bytes, program: tuple[int, int], schedule: Schedule) -> None:
+    def remove(self, key: bytes, program: tuple[int, int], schedule: ScheduleKey) -> None:
         if not schedule.hours:
             self.all_week.remove(key)
             return
