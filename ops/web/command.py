@@ -198,6 +198,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
         raise click.UsageError("name exactly one of ROOM, --building and --program")
     [(kind, text)] = subjects
     config = load_configuration(directory, None)
+    grants = open_grant_store(config, directory)  # first, because it warns of an outdated log
     name, terms = query_longest_log(
         ClusterOptions(directory),
         RequestHistory(),
@@ -206,7 +207,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     )
     if name is None:
         raise CommandExit(f"there is no {kind} {text}", USAGE)
-    feed, path, is_shared = open_grant_store(config, directory).create_feed(kind, name)
+    feed, path, is_shared = grants.create_feed(kind, name)
     click.echo(f"Created feed {feed.id} for {kind} {printable_text(name)}. Its URL is shown only once:", err=True)
     click.echo(f"{_proxy_url(config) or web_base_url(config)}{path}")
     warn_if_not_replicated(is_shared, "the feed works")

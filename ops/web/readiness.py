@@ -68,6 +68,8 @@ class ReadinessMiddleware:
             is_unconfirmed = not await self._confirm(scope)
             if is_unconfirmed:
                 is_refused = _plans_change(scope) or (self._should_refuse() and self._needs_grant(scope))
+        elif _plans_change(scope) and self._follower.is_starting():
+            is_refused = True
         elif self._should_refuse():
             needs_grant = self._needs_grant(scope)
             is_refused = needs_grant and not await self._can_answer(scope)

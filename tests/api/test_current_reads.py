@@ -73,6 +73,7 @@ def test_interface_on_one_machine_says_that_it_is_behind_and_plans_no_change(api
             assert values["aulario_web_lag_events"] == last_seq - read_seq
             assert before_s - written_s <= values["aulario_web_unconfirmed_seconds"] <= time.time() - started_s
 
+            assert other.call("GET", f"/events?after={last_seq}").status == 503, "409 would mean a restored cluster"
             assert "This page may be outdated" in console.page("/solicitudes")
             assert other.call("DELETE", writer.path("art"), token=writer.token).status == 503
             assert console.post("/periodos/cerrar", periodo=writer.term).status == 503

@@ -203,6 +203,10 @@ class LogFollower:
             self._has_caught_up = bool(ends) and all(end is not None and end <= self.history.seq for end in ends)
         return self._has_caught_up
 
+    def is_starting(self) -> bool:
+        """Return whether this machine has a log that has yet to be read to its end."""
+        return not self.has_caught_up() and any(has_log(server.data) for server in self._servers)
+
     def why_not_ready(self) -> str | None:
         """Return why the read model may be more than a few seconds old, or None. Any thread may call this."""
         if not self._has_caught_up:
@@ -272,6 +276,11 @@ class LogFollower:
         self._errors_by_server[name] = error_text
         self._end_seq_by_server.pop(name, None)
         self._diverged_seq_by_server.pop(name, None)
+        self._start_asking_if_caught_up()
+
+    def _start_asking_if_caught_up(self) -> None:
+        if self.has_caught_up() and self.history.directory.format_level >= POSITIONS_LEVEL and not self._config.engine:
+            self.positions.start()
 
     async def _apply_update_measuring_cpu(self, name: str, update: LogUpdate) -> float:
         """Apply an update and return its processor time, which excludes pages and other threads."""
@@ -293,9 +302,7 @@ class LogFollower:
             self._errors_by_server.pop(name, None)
         else:
             self._errors_by_server[name] = error_text
-        self.has_caught_up()  # under steady writes, a later caller might never find all logs level
-        if self._has_caught_up and self.history.directory.format_level >= POSITIONS_LEVEL and not self._config.engine:
-            self.positions.start()
+        self._start_asking_if_caught_up()  # under steady writes, a later caller might never find all logs level
         if update.reaches_end and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:

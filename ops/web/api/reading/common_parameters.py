@@ -12,7 +12,7 @@ from msgspec import Meta
 from ops.services.timetable import TimetableFilters, UnknownName, resolve_filters
 from ops.web.api.endpoints import INTEGER_MAX, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, not_found_error
+from ops.web.api.problems import ApiError, not_found_error, unavailable_error
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -66,7 +66,10 @@ def resolve_filter_names(
 
 
 async def require_seq_in_log(api: ApiContext, field: str, seq: int) -> None:
-    """Raise a 409 unless the log reaches event `seq`."""
+    """Raise a 409 unless the log reaches event `seq`, or a 503 if it may only be behind."""
+    positions = api.follower.positions
+    if seq > api.history.seq and positions.is_started and not await positions.confirm():
+        raise unavailable_error(f"this web interface has not read event {seq}")
     with suppress(TimeoutError):
         async with asyncio.timeout(_CATCH_UP_S):
             await api.follower.wait_for_seq(seq)
