@@ -21,11 +21,13 @@ from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, security_of
 from nodes.transport.encoding import Encoding
 
-POLL_S: Final = 0.02
-"""The longest pause between calls of `PositionClient.poll`, and the first delay after a refusal."""
+FIRST_RETRY_S: Final = 0.005
+RETRY_MAX_S: Final = 0.1
+"""The delay after a refusal or a failed send. It grows with the age of the question."""
 
+OTHER_SERVERS_AFTER_S: Final = 0.02
 RESEND_S: Final = 0.25
-"""The longest delay before a server is asked again. One that has restarted or lost its role never answers."""
+"""The delay before a silent server is asked again. One that has restarted or lost its role never answers."""
 
 KEY_CHECK_S: Final = 0.25
 
@@ -42,7 +44,7 @@ class PositionClient:
     """A connection to each server, for one question at a time. Raises KeysError if `principal` has no key here.
 
     No method blocks, so that an event loop can use it too: after `ask`, call `poll` whenever one of `descriptors` is
-    readable, and at least every POLL_S.
+    readable, or else after `timeout_s`.
     """
 
     def __init__(self, config: ClusterConfig, principal: principals.Principal) -> None:
@@ -62,6 +64,10 @@ class PositionClient:
     def descriptors(self) -> list[int]:
         return [int(dealer.get(zmq.FD)) for dealer in self._dealers.values()]
 
+    @property
+    def timeout_s(self) -> float:
+        return max(min(self._deadline_s, *self._send_due_s.values()) - time.monotonic(), 0)
+
     def ask(self, deadline_s: float) -> None:
         """Start a question that ends at a time of the monotonic clock. Late answers to earlier ones are ignored."""
         self._request = PositionRequest(str(int(self._request.transaction_id) + 1))
@@ -69,24 +75,27 @@ class PositionClient:
         self._refusals.clear()
         for server in self._dealers:
             # The primary rarely changes, so the others are asked only if it does not answer at once.
-            delay_s = 0 if self._last_primary in (None, server) else POLL_S
+            delay_s = 0 if self._last_primary in (None, server) else OTHER_SERVERS_AFTER_S
             self._send_due_s[server] = self._asked_s + delay_s
 
     def poll(self) -> Receipt | None:
         """Send what is due, and return the position if it has arrived. Raises NoPosition."""
         now_s = time.monotonic()
+        retry_s = now_s + min(FIRST_RETRY_S + (now_s - self._asked_s) / 8, RETRY_MAX_S)
         self._reload_keys(now_s)
         for server, dealer in self._dealers.items():
             if now_s >= self._send_due_s[server]:
-                with suppress(zmq.Again):  # not connected
+                try:
                     sockets.send_parts(dealer, b"", wire.encode(self._request, Encoding.MSGPACK))
                     self._send_due_s[server] = now_s + RESEND_S
+                except zmq.Again:  # not connected
+                    self._send_due_s[server] = retry_s
             for answer in self._read_answers(dealer):
                 if answer.receipt is not None:
                     self._last_primary = server
                     return answer.receipt
                 self._refusals[server] = answer
-                self._send_due_s[server] = now_s + min(POLL_S + (now_s - self._asked_s) / 8, RESEND_S)
+                self._send_due_s[server] = retry_s
         self._give_up_if_due(now_s)
         return None
 
@@ -132,7 +141,7 @@ def ask_position(config: ClusterConfig, deadline_s: float) -> Receipt:
             poller = select.poll()
             for descriptor in client.descriptors:
                 poller.register(descriptor, select.POLLIN)
-            poller.poll(1_000 * POLL_S)
+            poller.poll(1_000 * client.timeout_s)
         return position
 
 

@@ -13,7 +13,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.process.loop import read_clock
-from nodes.rooms.client.position import POLL_S, NoPosition, PositionClient
+from nodes.rooms.client.position import NoPosition, PositionClient
 from nodes.rooms.wire.messages import Receipt
 from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, NO_PRIMARY
 
@@ -101,7 +101,7 @@ class PositionTracker:
             client = self._client = self._client or PositionClient(self._config, self._principal)
             client.ask(deadline_s)
             while (position := client.poll()) is None:
-                await _wait_until_readable(client.descriptors)
+                await _wait_until_readable(client.descriptors, client.timeout_s)
         except KeysError:
             return f"there is no key for {self._principal} in {self._config.keys}"
         except NoPosition:
@@ -113,9 +113,9 @@ class PositionTracker:
         return None if await self._catch_up(position, deadline_s - time.monotonic()) else BEHIND
 
 
-async def _wait_until_readable(descriptors: list[int]) -> None:
+async def _wait_until_readable(descriptors: list[int], timeout_s: float) -> None:
     loop, is_due = asyncio.get_running_loop(), asyncio.Event()
-    timer = loop.call_later(POLL_S, is_due.set)
+    timer = loop.call_later(timeout_s, is_due.set)
     for descriptor in descriptors:
         loop.add_reader(descriptor, is_due.set)
     try:
