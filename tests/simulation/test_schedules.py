@@ -63,7 +63,7 @@ def test_every_invariant_holds_with_one_round_trip(load: str, monkeypatch: pytes
 @pytest.mark.slow
 def test_directory_workload_makes_every_change_and_loses_every_race(monkeypatch: pytest.MonkeyPatch) -> None:
     machines, new_workload = LOADS[DIRECTORY]
-    workloads = {seed: new_workload(seed) for seed in range(6)}
+    workloads = {seed: new_workload(seed) for seed in range(12)}
     monkeypatch.setitem(LOADS, DIRECTORY, (machines, workloads.get))
     for seed in workloads:
         run_schedule(SeededSchedule(DIRECTORY, seed))

@@ -177,9 +177,10 @@ class DirectoryLoad(RoomsLoad):
             seq = self._answered_seqs[name]
             position = events.MailPositionSaved("simulated", str(-name), MAIL_LEASE_MS, seq, seq, is_finished=True)
             yield build_change_command(position)
-            yield from self._generate_request_commands(name)
-            yield from self._generate_undo_commands(name)
-            yield from self._generate_conditional_changes(name)
+            # In random order, because most schedules end before the round does.
+            scripts = self._generate_request_commands, self._generate_undo_commands, self._generate_conditional_changes
+            for script in self.random.sample(scripts, len(scripts)):
+                yield from script(name)
 
     def _generate_request_commands(self, name: int) -> Script:
         """Ask for a room, and end the latest request of either interface in one of the ways that it can end."""
@@ -224,6 +225,7 @@ class DirectoryLoad(RoomsLoad):
 
     def _generate_conditional_changes(self, name: int) -> Script:
         """Change a booking that both interfaces share. Each learns of changes only when it is overtaken."""
+        yield OpenTerm("open", DATED_TERM, (SMALL_ROOM,), REGISTRAR)
         requirements = Requirements(hours=parse_meeting_times(["TU 08:00-10:00"]))
         yield Reserve(
             "shared", ADDED_FACULTY, "", 0, "course 0", DATED_TERM, 1, 0, fit=requirements, accept=True, by_name=True
