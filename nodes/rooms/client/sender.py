@@ -53,6 +53,7 @@ class Sender:
     ) -> None:
         self.config, self.direct, self._allow_list = config, direct, allow_list
         self.caller = caller or SenderIdentity(person=invoking_user_name())
+        self._loaded_keys: dict[Principal, CurveSecurity | NoSecurity] = {}
         self.elapsed_us = 0
         """The total time spent waiting for the replies to single messages."""
         self.was_faculty_unreachable = False
@@ -88,7 +89,10 @@ class Sender:
         """Load the key that acts in this role."""
         if self._allow_list is None and self.config.security == CURVE:
             self._allow_list = AllowListWatcher(self.config.keys)
-        return security_of(self.config, self.caller.key or role, self._allow_list)
+        key = self.caller.key or role
+        if key not in self._loaded_keys:
+            self._loaded_keys[key] = security_of(self.config, key, self._allow_list)
+        return self._loaded_keys[key]
 
     @overload
     def send(self, message: RegistrarRequest, role: Principal) -> RegistrarAnswer: ...
