@@ -142,8 +142,12 @@ class ConnectionLimiter:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _UNREAD_RESPONSE_MS)
 
         async def connect() -> None:
-            with suppress(OSError):  # the handshake failed, and asyncio has closed the socket
+            try:
                 await self._loop.connect_accepted_socket(lambda: connection, client, ssl=tls)
+            except OSError as error:
+                # The handshake failed, and asyncio has closed the socket. The traceback is part of a reference
+                # cycle, which would keep the TLS buffers until the next full garbage collection.
+                error.__traceback__ = None
 
         task = self._loop.create_task(connect())
         self._handshakes.add(task)
