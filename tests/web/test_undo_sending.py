@@ -59,13 +59,14 @@ def test_undo_leaves_a_later_import_running(site, running):
     assert later.send_row().status == ACCEPTED
 
 
-def test_page_shows_progress_and_undoes_rows_that_follow_its_plan(site, running, monkeypatch):
+def test_page_shows_progress_and_undoes_rows_that_follow_its_plan(site, running, check_look, monkeypatch):
     stop_import, may_stop = UndoSender.stop_import, Event()
-    monkeypatch.setattr(UndoSender, "stop_import", lambda *values: may_stop.wait(60) and stop_import(*values))
+    monkeypatch.setattr(UndoSender, "stop_import", lambda *values: may_stop.wait(110) and stop_import(*values))
     monkeypatch.setattr(import_undo, "SETTLE_PATIENCE_S", 0)
     page = site.browse(running.undo_path, language="en")
     page.click("Undo the import")
     assert "is being undone" in page.text("#undo")
+    check_look(page, "undo-progress")
     assert running.send_row().status == ACCEPTED
     may_stop.set()
 

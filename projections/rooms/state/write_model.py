@@ -429,7 +429,7 @@ class WriteModel:
     def _record_change(self, term: Term, transaction: TransactionKey, event: Event, seq: int) -> None:
         # At lower levels, the state must have the same digest as in older releases.
         if self.directory.format_level >= POSITIONS_LEVEL:
-            term.last_changes.record(transaction, seq, events.attribution_of(event))
+            term.last_changes.record(transaction, seq, attribution_of(event))
 
     def _store_admin_outcome(self, event: Event, outcome: TermCommandOutcome) -> None:
         """Store the record of an administrative command until its term is closed, so that retries can be answered."""
