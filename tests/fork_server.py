@@ -27,6 +27,7 @@ from uuid import uuid4
 
 from tests import fork_client
 
+REPOSITORY = Path(__file__).parents[1]
 PRELOADED_MODULES = (
     "encodings.idna",
     "nodes.chat.process",
@@ -47,16 +48,21 @@ PRELOADED_MODULES = (
 """Modules that commands import only when they need them."""
 
 
+def server_address(checkout: Path = REPOSITORY) -> str:
+    """Start a checkout's server on first use, and return its address. It stops when this process exits."""
+    return _start_server(checkout)
+
+
 @cache
-def server_address() -> str:
-    """Start the server on first use, and return its address. It stops when this process exits."""
+def _start_server(checkout: Path) -> str:
+    python = sys.executable if checkout == REPOSITORY else checkout / ".venv/bin/python"
     address = f"/tmp/aulario-tests-{uuid4()}"  # an abstract address could not be reached from other network namespaces
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
         listener.bind(address)
         listener.listen()
         server = subprocess.Popen(
-            [sys.executable, "-m", __name__, str(listener.fileno())],
-            cwd=Path(__file__).parents[1],
+            [python, "-m", __name__, str(listener.fileno())],
+            cwd=checkout,
             env={name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")},
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
@@ -69,9 +75,9 @@ def server_address() -> str:
     return address
 
 
-def command_prefix() -> list[str]:
+def command_prefix(checkout: Path = REPOSITORY) -> list[str]:
     """Return the words that run `aulario` through the server. The command has another pid than this program."""
-    return [sys.executable, "-I", "-S", fork_client.__file__, server_address()]
+    return [sys.executable, "-I", "-S", str(checkout / "tests/fork_client.py"), server_address(checkout)]
 
 
 def serve(listener: socket.socket) -> None:

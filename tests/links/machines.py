@@ -62,7 +62,8 @@ def replacement_of(lost: str, survivor: str) -> list[Command]:
 class Machines:
     """Run commands on the machines. `scp` copies between their home directories."""
 
-    def __init__(self, root: Path, profile: str) -> None:
+    def __init__(self, root: Path, profile: str, checkout: Path = REPOSITORY) -> None:
+        self._checkout = checkout
         self._root = root
         self._profile = profile
         self._running: dict[str, subprocess.Popen[bytes]] = {}
@@ -164,8 +165,8 @@ class Machines:
     def _options(self, machine: str, command: str) -> dict:
         arguments = shlex.split(command)
         if arguments[0] == "aulario":
-            arguments[:1] = command_prefix()
-        settings = {"AULARIO_TIMING_PROFILE": self._profile}
+            arguments[:1] = command_prefix(self._checkout)
+        settings = {"AULARIO_TIMING_PROFILE": self._profile, "PYTHONPATH": str(self._checkout)}
         return {"args": arguments, "cwd": self.home(machine), "env": environ(settings), "stdin": subprocess.DEVNULL}
 
     def _start(self, machine: str, command: str) -> None:
@@ -199,11 +200,11 @@ def _connect() -> None:
 
 
 @contextmanager
-def machines_in(root: Path, profile: str = "slow") -> Iterator[Machines]:
+def machines_in(root: Path, profile: str = "slow", checkout: Path = REPOSITORY) -> Iterator[Machines]:
     """Create the machines, with nothing installed. Skip the test if this host has no network namespaces."""
     try:
         with network.hosts(_connect):
-            machines = Machines(root, profile)
+            machines = Machines(root, profile, checkout)
             try:
                 yield machines
             finally:

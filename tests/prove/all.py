@@ -45,6 +45,7 @@ PROOFS: Final = {
     "rolling_restart": Proof("aulario drill rolling-restart --cycles", 10),
     "upgrade": Proof("python -m tests.prove.upgrade --count", 6, least=6),
     "links": Proof("python -m tests.links.links --repeat", 20),
+    "history": Proof("python -m tests.links.history.run --count", 1_200, least=60),
     "nats_cluster": Proof("python -m tests.links.nats_cluster --count", 60, least=6),
     "engine_schedules": Proof("python -m tests.simulation.engine_schedules --count", 10_000),
     "sim": Proof("aulario sim --seeds", 50_000),

@@ -19,8 +19,8 @@ from ops.terminal.output import JSON, TABLE, output_option
 from ops.terminal.streams import install_safe_streams
 
 
-def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, count: int, what: str) -> click.Command:
-    """Return the command for a proof that takes a count and a seed.
+def command(name: str, instrument: Callable[..., RunSeriesSummary], *, count: int, what: str) -> click.Command:
+    """Return the command for a proof that takes a count, a seed, and any options that are added to the command.
 
     It exits with 4 if a check failed, 1 if the host does not support the proof, and 3 if a process could not start.
     """
@@ -29,12 +29,12 @@ def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, co
     @click.option("--count", type=click.IntRange(1), default=count, show_default=True, help="How many.")
     @click.option("--seed", type=click.IntRange(0), help="Draw the same again (default: a new seed, printed).")
     @output_option(TABLE, JSON)
-    def run(count: int, seed: int | None, output: str) -> None:
+    def run(count: int, seed: int | None, output: str, **options: object) -> None:
         seed = secrets.randbits(32) if seed is None else seed
         click.echo(f"seed {seed}", err=True)
         interrupt_on_signals()
         try:
-            outcome = instrument(count, seed)
+            outcome = instrument(count, seed, **options)
         except UnsupportedHost as error:
             click.echo(f"skipped: {error}", err=True)
             raise click.exceptions.Exit(REFUSED) from None
