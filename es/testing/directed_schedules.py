@@ -511,6 +511,20 @@ DIRECTED: dict[str, str] = {
 > cut a w
 > run 1500
 """,
+    "register not stored": """
+# A batch reaches the disk just after the backup was removed. It commits only once the register is stored too (R10).
+> run 1000
+> cut b w
+> cut a b
+> run 300
+> hold Registered w -> a
+> run 250
+> stall a 50
+> credit x 5 at a
+> run 10
+> release Registered
+> run 100
+""",
     "stopping backup not required": """
 # A stopping backup remains required until the witness has removed it, because it could restart and take over (R12).
 > run 1000

@@ -10,7 +10,7 @@ from es.machine import Machine
 from es.replication.timing import IDLE_AFTER_US, Timing
 from es.testing.cluster import Workload
 from es.testing.fault_coverage import CoverageCluster, FaultCoverage
-from es.testing.fault_injector import CALMING_US, FaultInjector
+from es.testing.fault_injector import CALMING_US, GONE, FaultInjector
 from es.testing.fault_profile import FaultProfile
 from es.testing.faulty_cluster import FaultyCluster
 
@@ -81,7 +81,8 @@ def run(
     load.check(cluster)
     _disturb_idle_cluster(cluster, injector)
     coverage = FaultCoverage(cluster.transitions, injector.faults, injector.pairs)
-    return ScheduleResult(seed, commands, injector.faults.total(), cluster.counts, coverage)
+    fault_count = injector.faults.total() - injector.faults[GONE]
+    return ScheduleResult(seed, commands, fault_count, cluster.counts, coverage)
 
 
 def _check_logs(cluster: FaultyCluster) -> None:

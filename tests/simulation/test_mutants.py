@@ -9,9 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from es.replication.replica import Replica
 from es.testing.checker import InvariantViolation
 from es.testing.directed_schedules import DIRECTED
-from es.testing.mutants import apply_mutant
+from es.testing.mutants import Mutant, apply_mutant
 from es.testing.scripted_scenario import play
 from ops.lab.sim import mutant_search
 from ops.lab.sim.mutant_search import search_for_mutants
@@ -37,14 +38,14 @@ def run_seed_or_script(schedule: SeededSchedule | str) -> None:
         run_schedule(schedule)
 
 
-@pytest.mark.prove
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_fails_its_known_schedule(name: str) -> None:
-    with apply_mutant(MUTANTS[name]), pytest.raises((InvariantViolation, AssertionError, KeyError)):
+    with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation):
         run_seed_or_script(FOUND_AT[name])
 
 
-@pytest.mark.prove
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", sorted(set(FOUND_AT.values()), key=str), ids=str)
 def test_known_schedule_passes_without_its_mutant(schedule: SeededSchedule | str) -> None:
     run_seed_or_script(schedule)
@@ -57,7 +58,32 @@ def test_every_mutant_has_a_known_schedule() -> None:
     assert set(MUTANTS) >= REQUIRED_MUTANTS
 
 
-@pytest.mark.prove
+def test_every_rule_has_a_mutant() -> None:
+    page = (Path(__file__).parents[2] / "docs/internals/replication.md").read_text(encoding="utf-8")
+    rules = set(re.findall(r"^### (R\d+b?) ", page, re.MULTILINE))
+    assert rules == {mutant.rule for mutant in MUTANTS.values() if mutant.rule.startswith("R")}
+
+
+@pytest.mark.parametrize(
+    ("name", "message"), [("late promise", "must begin with a promise"), ("resumed epoch", "must own its epoch")]
+)
+def test_a_replica_stops_when_it_breaks_its_own_invariants(
+    name: str, message: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for change in MUTANTS[name].changes:
+        monkeypatch.setattr(*change)
+    with pytest.raises(AssertionError, match=message):
+        run_seed_or_script(FOUND_AT[name])
+
+
+def test_a_mutant_that_only_raises_an_exception_is_not_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(MUTANTS, "faulty", Mutant("R1", "raises KeyError", ((Replica, "tick", lambda *_: {}["key"]),)))
+    with open_pool(1) as pool:
+        (result,) = search_for_mutants(pool, ["faulty"], [LEDGER], range(1), lambda _: None)
+    assert result.is_undetected
+
+
+@pytest.mark.slow
 def test_each_directed_schedule_finds_the_mutant_it_is_named_after() -> None:
     for name, script in DIRECTED.items():
         with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation):
@@ -76,7 +102,7 @@ def test_mutant_patches_are_reverted_after_use(name: str) -> None:
 
 
 def test_mutants_use_only_private_attributes_that_exist() -> None:
-    """Detect a renamed attribute without running the mutation tests, which run only under `make prove`."""
+    """Detect a renamed attribute without running the mutation tests, which `make test` leaves out."""
     root = Path(__file__).parents[2]
     folders = ("es", "projections", "nodes")
     paths = [path.relative_to(root) for folder in folders for path in (root / folder).rglob("*.py")]

@@ -17,7 +17,7 @@ from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import FOUND_AT
 from tests.simulation.test_sim_command import outcome, sim
 
-MULTI_FAULT_MUTANT = "late promise"
+MULTI_FAULT_MUTANT = "hash not checked"
 MUTANTS = (MULTI_FAULT_MUTANT, "going alone without the witness")
 """One mutant needs several faults to fail, the other hardly any. Both use the fastest workload."""
 
@@ -59,11 +59,11 @@ def test_command_prints_the_shrunk_violation_with_a_replay_command(monkeypatch: 
     (failure,) = outcome(result)["failures"]
     details = outcome(result)["details"]
     assert result.exit_code == 1
-    assert failure["what"].startswith(f"{schedule}: I4: ")
+    assert failure["what"].startswith(f"{schedule}: I2: ")
     assert failure["replay"].startswith(f"aulario sim {options} --without ")
     assert failure["replay"].endswith(f'--trace --mutant "{mutant}"')
     assert details["shrunk"]["to_faults"] < details["shrunk"]["from_faults"]
-    assert details["trace"][-1].startswith("VIOLATION I4: ")
+    assert details["trace"][-1].startswith("VIOLATION I2: ")
     assert "looking for fewer faults" in result.stderr
 
 

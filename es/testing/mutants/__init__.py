@@ -45,8 +45,10 @@ class Mutant(NamedTuple):
 @contextmanager
 def apply_mutant(mutant: Mutant | None) -> Iterator[None]:
     """Apply a mutant for the duration of the block; None applies nothing. Use only one at a time per process."""
+    # The replica's own assertions would stop some mutants before the simulator could show the harm that they do.
+    no_assertions = (Replica, "_assert_invariants", lambda _self: None)
     changes = []
-    for owner, name, replacement in mutant.changes if mutant is not None else ():
+    for owner, name, replacement in (*mutant.changes, no_assertions) if mutant is not None else ():
         original = vars(owner)[name]
         names = [name]
         if isinstance(original, FunctionType | property):  # if it was renamed, it has two names (`es.compat`)

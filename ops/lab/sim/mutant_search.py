@@ -52,7 +52,8 @@ def search_for_mutants(
 ) -> list[MutantResult]:
     """Simulate each deliberate bug (mutant) until a seed detects it, then run the scripted scenarios against it.
 
-    `on_progress` is called with the number of mutants that seeds have detected so far.
+    `on_progress` is called with the number of mutants that seeds have detected so far. An exception such as KeyError is
+    no detection, because it may only show that the mutant no longer fits the code.
     """
     seeded_failures: dict[str, ScheduleFailure] = {}
 
@@ -61,10 +62,14 @@ def search_for_mutants(
             yield from ((name, chunk) for name in names if name not in seeded_failures)
 
     for name, totals in pool.map_in_order(_run_mutant_schedules, generate_tasks()):
-        if totals.failure is not None and name not in seeded_failures:
+        if totals.failure is not None and totals.failure.is_failed_check and name not in seeded_failures:
             seeded_failures[name] = totals.failure
             on_progress(len(seeded_failures))
-    return [MutantResult(name, tuple(run_directed_schedules(name)), seeded_failures.get(name)) for name in names]
+    return [MutantResult(name, _find_scripted_failures(name), seeded_failures.get(name)) for name in names]
+
+
+def _find_scripted_failures(mutant: str) -> tuple[ScheduleFailure, ...]:
+    return tuple(failure for failure in run_directed_schedules(mutant) if failure.is_failed_check)
 
 
 def _run_mutant_schedules(mutant: str, schedules: Sequence[SeededSchedule]) -> tuple[str, SuiteTotals]:

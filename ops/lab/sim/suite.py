@@ -88,18 +88,22 @@ class ScheduleFailure(NamedTuple):
     """A failed simulation: a seeded run or, if `schedule` is a string, the hand-written schedule of that name.
 
     `invariant` is the name of the violation, or the type of the exception that production code raised.
+    `is_failed_check` distinguishes a violation or a failed assertion from any other exception.
     """
 
     schedule: SeededSchedule | str
     invariant: str
     message: str
+    is_failed_check: bool = True
 
     @classmethod
     def from_error(cls, schedule: SeededSchedule | str, error: Exception) -> ScheduleFailure:
         """Build a failure from the exception that a schedule raised."""
         if isinstance(error, InvariantViolation):
             return cls(schedule, error.name, str(error))
-        return cls(schedule, type(error).__name__, f"{type(error).__name__}: {error}")
+        return cls(
+            schedule, type(error).__name__, f"{type(error).__name__}: {error}", isinstance(error, AssertionError)
+        )
 
     def __str__(self) -> str:
         schedule_name = f"directed schedule {self.schedule!r}" if isinstance(self.schedule, str) else str(self.schedule)
