@@ -46,7 +46,7 @@ AUTHORITY = _sign(
 )
 
 
-def write_certificate(directory, *hosts, days=90, encryption=None):
+def write_certificate(directory, *hosts, days=90, encryption=None) -> x509.Certificate:
     """Write rooms.pem, with its issuer, and rooms.key to `directory`, and return the certificate."""
     key = ec.generate_private_key(ec.SECP256R1())
     names = [x509.IPAddress(ip_address(host)) if host[0].isdigit() else x509.DNSName(host) for host in hosts]
@@ -59,7 +59,7 @@ def write_certificate(directory, *hosts, days=90, encryption=None):
     return certificate
 
 
-def client_context():
+def client_context() -> ssl.SSLContext:
     """Return a context that checks host names, and trusts only the test authority."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata=AUTHORITY.public_bytes(Encoding.DER))

@@ -28,7 +28,7 @@ REQUESTS = (
 )
 
 
-def create_cluster(directory):
+def create_cluster(directory: Path) -> None:
     aulario("init", "--dir", directory, "--faculties", 1, "--base-port", find_free_base_port())
     write_certificate(directory, HOST)
     with (directory / "aulario.toml").open("a") as file:
@@ -37,7 +37,7 @@ def create_cluster(directory):
 
 @click.command(help=__doc__)
 @click.option("--connections", default=5_000, show_default=True)
-def main(connections):
+def main(connections: int) -> None:
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     with ExitStack() as stack:
         directory = Path(stack.enter_context(TemporaryDirectory())) / "c"
@@ -59,7 +59,7 @@ def main(connections):
         click.echo(f"opened {connections} connections in {time.monotonic() - began_s:.0f} s")
         click.echo(f"open files: {len(list((process / 'fd').iterdir()))}")
         click.echo(f"status of People: {operator.get('/sistema/accesos').status}")
-        peak_kb = int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1])
+        peak_kb = int(re.findall(r"VmHWM:\s*(\d+)", (process / "status").read_text())[0])
         click.echo(f"peak memory: {peak_kb * 1_024 / 1e6:.0f} MB")
         click.echo(f"log: {(directory / 'logs/web.log').stat().st_size} bytes")
 
