@@ -86,7 +86,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "taken room closed": SeededSchedule(TERMS, 0),
     "taken hours not looked at": SeededSchedule(TERMS, 0),
     "shared room freed for all": SeededSchedule(TERMS, 0),
-    "moved at whatever hour": SeededSchedule(TERMS, 0),
+    "moved at whatever hour": SeededSchedule(TERMS, 17),
     "repeated change done twice": SeededSchedule(TERMS, 58),
     "deadline by wall clock": SeededSchedule(ROOMS, 2),
     "deadlines not extended": SeededSchedule(ROOMS, 0),
