@@ -1,0 +1,223 @@
+"""Measure how long failovers take, and count needless ones. All clusters have the default timing."""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from itertools import count
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory
+from threading import Event
+from typing import Final
+
+import click
+
+from es.replication.timing import IDLE_AFTER_US
+from nodes.rooms import principals
+from nodes.rooms.clients.program_client import AdaptiveTimeout, ProgramReply, ask
+from nodes.rooms.wire.schema import ProgramRequest
+from nodes.transport import sockets
+from nodes.transport.curve import security_of
+from ops.cluster.launcher import interrupt_on_signals
+from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.config.directory import config_in_force
+from ops.lab.scratch_directory import find_free_base_port
+from tests.bench.checkouts import THIS, Checkout, against_option, alternating, busy_processes
+from tests.bench.commands import running_up
+from tests.bench.etcd import EtcdCluster
+from tests.bench.http_calls import Client
+from tests.process.running_cluster import last_failover_s, reset_connections, wait_for, wait_for_exit
+
+KILL, IDLE_KILL, FREEZE = "kill", "kill while idle", "freeze"
+RECONNECTED_AFTER_S: Final = 0.6
+"""By then, clients have reconnected to a restarted server."""
+
+
+class AularioCluster:
+    """A checkout's `aulario up` with a program and an API client. It runs until `stack` is closed."""
+
+    def __init__(self, checkout: Checkout, stack: ExitStack) -> None:
+        self.name = checkout.name
+        self._checkout, self._stack = checkout, stack
+        self._directory = Path(stack.enter_context(TemporaryDirectory(prefix="aulario-bench-")), "cluster")
+        options = "--dir", str(self._directory), "--base-port", str(find_free_base_port()), "--faculties", "2"
+        stack.enter_context(running_up(checkout, options))
+        self.config = config_in_force(self._directory)
+        self._context = stack.enter_context(sockets.context())
+        self._security = security_of(self.config, principals.program(1))
+        self._api = stack.enter_context(closing(Client(checkout, self._directory)))
+        self._api.wait_until_ready()
+        self._booking_numbers = count()
+        self.clients = {"program": self._request_room, "API": self._book}
+
+    def wait_for_primary(self) -> int:
+        """Wait until both servers are in sync, and return the primary's process id."""
+        self._api.close()  # the web interface would close it while it is idle
+        servers = wait_for(self._ready_servers, "a ready cluster")
+        self._backup, self._primary = sorted(servers, key=lambda server: server["active"])
+        return self._primary["pid"]
+
+    def restart_primary(self) -> None:
+        wait_for_exit(self._primary["pid"])
+        arguments = "server", self._primary["name"], "--dir", self._directory
+        process = self._stack.enter_context(self._checkout.start(*arguments, stderr=subprocess.DEVNULL))
+        self._stack.callback(process.kill)
+
+    def dashboard_ms(self) -> float:
+        return 1_000 * last_failover_s(self._backup["http"])
+
+    def detection_times_ms(self) -> list[int]:
+        """Return the logged detection time of each failover."""
+        self.wait_for_primary()
+        events = map(json.loads, self._checkout.aulario("log", "export", self._primary["data"]).splitlines())
+        epochs = [event["body"] for event in events if event["type"] == "EpochStarted"]
+        return [epoch["silence_ms"] for epoch in epochs if epoch["cause"] == "failover"]
+
+    def _ready_servers(self):
+        status = fetch_cluster_status(self.config)
+        return None if why_cluster_not_ready(status) else status["servers"]
+
+    def _request_room(self) -> None:
+        # A denial is logged and replicated like a grant, so the term may fill up.
+        request = ProgramRequest("Algebra", 1, 0, "programs")
+        faculty, endpoint = principals.faculty(1), self.config.faculty(1).endpoint
+        reply = ask(faculty, endpoint, request, AdaptiveTimeout(), context=self._context, security=self._security)
+        if not isinstance(reply, ProgramReply) or reply.res.status not in ("ACCEPTED", "DENIED"):
+            raise click.ClickException(f"a request to {self.name} failed: {reply}")
+
+    def _book(self) -> None:
+        self._api.book(next(self._booking_numbers))
+
+
+@click.group(help=__doc__)
+def bench() -> None:
+    interrupt_on_signals()
+
+
+@bench.command()
+@against_option
+@click.option("--kills", default=30, show_default=True, help="Kills under load.")
+@click.option("--others", default=5, show_default=True, help="Kills while idle, and freezes.")
+def times(against: Path | None, kills: int, others: int) -> None:
+    """Time each fault until a client's next result, in turn with etcd if it is installed."""
+    figures = defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list))
+    with ExitStack() as stack:
+        clusters = [AularioCluster(checkout, stack) for checkout in alternating(against, 1)]
+        if shutil.which("etcd"):
+            clusters.append(EtcdCluster(Path(stack.enter_context(TemporaryDirectory())), stack))
+        recovered_s = dict.fromkeys(clusters, time.monotonic())
+        for fault in [KILL] * kills + [IDLE_KILL, FREEZE] * others:
+            rest_s = RECONNECTED_AFTER_S + (IDLE_AFTER_US / 1e6 if fault == IDLE_KILL else 0)
+            for cluster in clusters:
+                time.sleep(max(0, recovered_s[cluster] + rest_s - time.monotonic()))
+                for observer, outage_ms in _measure_fault(cluster, fault).items():
+                    figures[f"{fault}, {observer}"][cluster.name].append(outage_ms)
+                recovered_s[cluster] = time.monotonic()
+    click.echo("Medians in ms, with their range")
+    for label, values_by_cluster in figures.items():
+        click.echo(label)
+        for name, values in values_by_cluster.items():
+            line = f"  {name}: {median(values):.0f} ({min(values):.0f} to {max(values):.0f})"
+            if name != THIS.name and "dashboard" not in label:
+                line += f"; ratio {median(values_by_cluster[THIS.name]) / median(values):.2f}"
+            click.echo(line)
+
+
+def _measure_fault(cluster: AularioCluster | EtcdCluster, fault: str) -> dict[str, float]:
+    """Inject a fault and repair it. Return the outage that each client saw, in ms."""
+    pid = cluster.wait_for_primary()
+    with ExitStack() as stack:
+        if fault != IDLE_KILL:
+            spans_by_client = stack.enter_context(_sending_requests(cluster.clients))
+            wait_for(lambda: all(spans_by_client.values()), "a result for every client")
+        time.sleep(random.uniform(0.05, 0.15))  # so that the fault has no fixed distance from a heartbeat
+        fault_s = time.monotonic()
+        os.kill(pid, signal.SIGSTOP if fault == FREEZE else signal.SIGKILL)
+        if fault == FREEZE:
+            stack.callback(os.kill, pid, signal.SIGCONT)
+        elif fault == IDLE_KILL:
+            spans_by_client = stack.enter_context(_sending_requests(cluster.clients))
+        wait_for(lambda: all(spans and spans[-1][0] > fault_s for spans in spans_by_client.values()), "new results")
+
+    outages_ms = {}
+    for client, spans in spans_by_client.items():
+        # The old primary may still have answered the request in flight. The outage then delayed the next one.
+        candidates = [span for span in spans if span[1] > fault_s][:2]
+        _, ended_s = max(candidates, key=lambda span: span[1] - max(span[0], fault_s))
+        outages_ms[client] = 1_000 * (ended_s - fault_s)
+    if isinstance(cluster, AularioCluster):
+        outages_ms["program minus dashboard"] = outages_ms["program"] - cluster.dashboard_ms()
+    if fault != FREEZE:
+        cluster.restart_primary()
+    cluster.wait_for_primary()
+    return outages_ms
+
+
+@contextmanager
+def _sending_requests(
+    clients: Mapping[str, Callable[[], None]], pause_s: float = 0
+) -> Iterator[dict[str, list[tuple[float, float]]]]:
+    """Let each client send one request after another. Yield the start and end times of their requests so far."""
+    spans_by_client: dict[str, list[tuple[float, float]]] = {name: [] for name in clients}
+    stop = Event()
+
+    def send_until_stopped(name: str) -> None:
+        while not stop.wait(pause_s):
+            began_s = time.monotonic()
+            clients[name]()
+            spans_by_client[name].append((began_s, time.monotonic()))
+
+    with ThreadPoolExecutor(len(clients)) as pool:
+        futures = [pool.submit(send_until_stopped, name) for name in clients]
+        try:
+            yield spans_by_client
+        finally:
+            stop.set()
+            for future in futures:
+                future.result()
+
+
+@bench.command()
+@against_option
+@click.option("--resets", default=20, show_default=True, help="Resets of all connections; they need root and ss.")
+@click.option("--seconds", default=600, show_default=True, help="Duration of the load after the resets.")
+@click.option("--busy", default=8, show_default=True, help="Processes that compete for the processor.")
+def stability(against: Path | None, resets: int, seconds: int, busy: int) -> None:
+    """Count the failovers of healthy primaries, which run side by side with up to ten requests a second each."""
+    with ExitStack() as stack:
+        clusters = [AularioCluster(checkout, stack) for checkout in alternating(against, 1)]
+        stack.enter_context(busy_processes(busy))
+        programs = {cluster.name: cluster.clients["program"] for cluster in clusters}
+        spans = stack.enter_context(_sending_requests(programs, pause_s=0.1))
+
+        def report(phase: str) -> None:
+            for cluster in clusters:
+                times_ms = cluster.detection_times_ms()
+                early_count = sum(time_ms < cluster.config.timing.grace_ms for time_ms in times_ms)
+                failovers = f"{len(times_ms)} failovers ({early_count} before the timeout)"
+                click.echo(f"after {phase}, {cluster.name}: {failovers}, {len(spans[cluster.name])} results")
+
+        report("the start")
+        for _ in range(resets):
+            for cluster in clusters:
+                cluster.wait_for_primary()
+                if not reset_connections(cluster.config):
+                    raise click.ClickException("could not reset any connection; run as root, with ss installed")
+            time.sleep(2)
+        report(f"{resets} resets")
+        time.sleep(seconds)
+        report(f"another {seconds} s")
+
+
+if __name__ == "__main__":
+    bench()
