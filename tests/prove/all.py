@@ -43,7 +43,7 @@ PROOFS: Final = {
     "freeze": Proof("aulario drill freeze --cycles", 20),
     "partition": Proof("aulario drill partition --cycles", 20),
     "rolling_restart": Proof("aulario drill rolling-restart --cycles", 10),
-    "upgrade": Proof("python -m tests.prove.upgrade --count", 6, least=6),
+    "upgrade": Proof("python -m tests.prove.upgrade --count", 7, least=7),
     "links": Proof("python -m tests.links.links --repeat", 20),
     "history": Proof("python -m tests.links.history.run --count", 1_200, least=60),
     "nats_cluster": Proof("python -m tests.links.nats_cluster --count", 60, least=6),

@@ -5,7 +5,8 @@ activation, a client of the earlier release asks for rooms. In the end both logs
 that any client saw, and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade,
 and no alert may fire. One release also starts a dated term, which uses the new features afterwards
 (tests.prove.upgraded_term). Release 0.3.0 must agree with the new state digests, and read the log until the
-activation. tests/links/test_upgrade.py covers the web interface's users.
+activation. So must 0.4.0, whose servers are also killed after each step. tests/links/test_upgrade.py covers the web
+interface's users.
 """
 
 from __future__ import annotations
@@ -13,13 +14,14 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import time
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from es.testing.checker import RequestSpan
 from nodes.config.cluster import ClusterConfig
@@ -37,8 +39,9 @@ from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHos
 from ops.lab.consistency_check import check_consistency, drain_load
 from ops.lab.drills.fault_trial import longest_completion_gap_us
 from ops.lab.scratch_directory import find_free_base_port, scratch_directory
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from tests.observability.queries import ask
-from tests.process.running_cluster import metrics
+from tests.process.running_cluster import metrics, wait_for
 from tests.prove.command import command, replay, start
 from tests.prove.upgraded_term import UpgradedTerm
 
@@ -46,7 +49,16 @@ NAME: Final = "prove.upgrade"
 LAST_RELEASE: Final = "fdc11670"
 RELEASE_WITH_DATES: Final = "850ba79a"
 FIRST_LEVEL_RELEASE: Final = "a17b8bdb"
-RELEASES: Final = (FIRST_LEVEL_RELEASE, LAST_RELEASE, RELEASE_WITH_DATES, "1183dad", "fcd682b", "ce06df7")
+SECOND_LEVEL_RELEASE: Final = "79e729be"
+RELEASES: Final = (
+    SECOND_LEVEL_RELEASE,
+    FIRST_LEVEL_RELEASE,
+    LAST_RELEASE,
+    RELEASE_WITH_DATES,
+    "1183dad",
+    "fcd682b",
+    "ce06df7",
+)
 REPOSITORY: Final = Path(__file__).parents[2]
 SOURCE: Final = ("es", "projections", "nodes", "ops")
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
@@ -82,7 +94,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     # Earlier releases take a moment to notice new keys, and would count the load's first connections as refusals.
     ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(CLIENTS)))
     upgraded = {"prometheus"}
-    is_watched = shutil.which("prometheus") is not None
+    is_watched = shutil.which("prometheus") is not None and release != SECOND_LEVEL_RELEASE  # kills raise alerts
     old_launch = LaunchOptions(
         ("env", "-C", old_release["PYTHONPATH"]), old_release
     )  # a server finds its workers' module there
@@ -99,9 +111,10 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
-        is_first_level = release == FIRST_LEVEL_RELEASE
+        has_levels = release in (FIRST_LEVEL_RELEASE, SECOND_LEVEL_RELEASE)
+        has_kills = release == SECOND_LEVEL_RELEASE
         # A lighter load keeps the log short, so that the servers compare digests every few seconds.
-        rest_ms = 100 if is_first_level else 0
+        rest_ms = 100 if has_levels else 0
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed, rest_ms=rest_ms)
         load.start()
         try:
@@ -118,12 +131,18 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
                     term.try_older_processes(upgraded)
                 if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
                     supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
-                if is_first_level and name == order[1]:  # the only time that the servers' versions differ
+                if has_levels and name == order[1]:  # the only time that the servers' versions differ
                     supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
-            if is_first_level:
+                if has_kills:
+                    _kill_each_primary(config, supervisor, load)
+            if release == FIRST_LEVEL_RELEASE:
                 moment_before = _close_a_term(directory, "before")
+            if has_levels:
                 run_release(old_release, "audit", "check", "--dir", directory)
             run_release({}, "upgrade", "finish", "--dir", directory)
+            if has_kills:
+                _kill_each_primary(config, supervisor, load)
+            levels = [server["format_level"] for server in fetch_cluster_status(config)["servers"]]
             moment_after = _close_a_term(directory, "after")
             run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
             if term is not None:
@@ -146,6 +165,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     problems += ["the servers' state digests differed"] if counts["mismatch"] else []
     problems += ["a moment was logged before the activation"] if moment_before else []
     problems += [] if moment_after else ["no moment was logged after the activation"]
+    problems += [f"a server has the format level {level}" for level in levels if level != POSITIONS_LEVEL]
     figures = {"requests": verdict.requests, "results": verdict.result_count, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
     if term is not None:
@@ -153,6 +173,22 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
         problems += term.problems
         figures |= {"refused by old processes": term.refusal_count, "reported as ignored": term.ignored_count}
     return problems, figures | pauses
+
+
+def _kill_each_primary(config: ClusterConfig, supervisor: Supervisor, load: SustainedLoad) -> None:
+    """Kill and restart the primary and then its successor, so that each version takes over from the other."""
+    for _ in config.servers:
+        primary = wait_for(partial(_ready_primary, config), "a ready cluster")
+        load.journal.await_epoch_after(primary["epoch"])
+        os.kill(primary["pid"], signal.SIGKILL)
+        wait_for(lambda: load.journal.new_result, "a result from the next primary")
+        supervisor.restart_killed(process_label(primary))
+    wait_for(partial(_ready_primary, config), "a ready cluster")
+
+
+def _ready_primary(config: ClusterConfig) -> dict[str, Any] | None:
+    status = fetch_cluster_status(config)
+    return None if why_cluster_not_ready(status) else next(server for server in status["servers"] if server["active"])
 
 
 def _close_a_term(directory: Path, name: str) -> str | None:
