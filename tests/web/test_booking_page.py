@@ -7,6 +7,7 @@ from itertools import count
 
 import pytest
 
+from ops.web.live.log_follower import LogFollower
 from tests.process.running_cluster import aulario
 
 SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
@@ -419,3 +420,11 @@ def test_release_form_is_shown_again_if_the_booking_changed(site, book, term):
     assert f"{term}-2" in page.text("#chosen")
     page.submit()
     assert page.url == booking_url
+
+
+def test_unknown_booking_has_a_warning_while_the_log_is_being_read(browse, term, monkeypatch):
+    page = browse("/solicitudes/999999", language="en")
+    assert not page.count(".note.warning")
+    monkeypatch.setattr(LogFollower, "has_caught_up", lambda _: False)
+    page.reload()
+    assert "may be outdated" in page.text(".note.warning")

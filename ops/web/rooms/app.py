@@ -130,11 +130,13 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
 def _follower_freshness(follower: LogFollower) -> live_updates.Freshness:
     """Convert the log follower's status to the staleness indicator that all pages show."""
     status = follower.freshness()
-    warnings = () if status.divergence_seq is None else ("follower.differ",)
+    warnings: tuple[str, ...] = () if status.divergence_seq is None else ("follower.differ",)
     if follower.positions.failure is not None:
         return live_updates.Freshness(
             "silent", follower.current_until_us(), warnings=(*warnings, "follower.unconfirmed")
         )
+    if follower.is_starting() or (follower.positions.is_started and follower.positions.confirmed_at is None):
+        warnings = (*warnings, "follower.starting")
     if status.is_live:
         return live_updates.Freshness("live", warnings=warnings)
     if status.last_live_us is None:

@@ -250,11 +250,11 @@ class PageClient(HistoryClient):
             self._is_signed_in = True
 
     def _open(self, url):
-        """Open a page, and return whether it is shown without a warning."""
+        """Open a page, and return whether it is shown, or said not to exist, without a warning."""
         status = self.http.goto(url).status
         self._keep_reply(status, " ".join(self.http.texts("main")))
         self._is_signed_in = not self.http.count("#code")
-        return status == 200 and self._is_signed_in and not self.http.count("main > .note.warning")
+        return status in (200, 404) and self._is_signed_in and not self.http.count("main > .note.warning")
 
     def read(self):
         booking, week = self._choose_meeting()

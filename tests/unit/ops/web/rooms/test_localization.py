@@ -29,7 +29,7 @@ from projections.rooms.domain.meeting_times import parse_meeting_times, parse_we
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.nodes.rooms.faculty.test_core import Faculty, only
-from tests.unit.rooms.decisions import test_dated_bookings
+from tests.unit.rooms.decisions import test_dated_bookings, test_read_position
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
 from tests.unit.rooms.driver import Driver, request
 
@@ -171,9 +171,17 @@ def test_refusals_that_name_other_bookings_are_translated():
     assert "exam" in dropped and "2027-04-08" in dropped
 
 
+def overtaken_releases():
+    dates = SetTermDates("d", test_read_position.TERM, ANA, "2031-02-03", "2031-04-25")
+    for change in (dates, test_read_position.MOVE):
+        primary = test_read_position.Primary()
+        primary.apply(change)
+        yield primary.machine.decide(test_read_position.RELEASE._replace(read_seq=1), 0).answer
+
+
 def test_every_reason_code_is_documented_with_its_values():
     page = (REPOSITORY / "docs/reference/zeromq.md").read_text(encoding="utf-8")
-    replies = *refused_dates(), *refused_by_other_bookings()
+    replies = *refused_dates(), *refused_by_other_bookings(), *overtaken_releases()
     reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
     for code, values in reasons:
