@@ -18,7 +18,7 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 from threading import Event
-from typing import Final
+from typing import Any, Final
 
 import click
 
@@ -65,7 +65,7 @@ class AularioCluster:
         self._api.close()  # the web interface would close it while it is idle
         servers = wait_for(self._ready_servers, "a ready cluster")
         self._backup, self._primary = sorted(servers, key=lambda server: server["active"])
-        return self._primary["pid"]
+        return int(self._primary["pid"])
 
     def restart_primary(self) -> None:
         wait_for_exit(self._primary["pid"])
@@ -83,7 +83,7 @@ class AularioCluster:
         epochs = [event["body"] for event in events if event["type"] == "EpochStarted"]
         return [epoch["silence_ms"] for epoch in epochs if epoch["cause"] == "failover"]
 
-    def _ready_servers(self):
+    def _ready_servers(self) -> list[dict[str, Any]] | None:
         status = fetch_cluster_status(self.config)
         return None if why_cluster_not_ready(status) else status["servers"]
 
@@ -112,7 +112,9 @@ def times(against: Path | None, kills: int, others: int) -> None:
     """Time each fault until a client's next result, in turn with etcd if it is installed."""
     figures = defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list))
     with ExitStack() as stack:
-        clusters = [AularioCluster(checkout, stack) for checkout in alternating(against, 1)]
+        clusters: list[AularioCluster | EtcdCluster] = [
+            AularioCluster(checkout, stack) for checkout in alternating(against, 1)
+        ]
         if shutil.which("etcd"):
             clusters.append(EtcdCluster(Path(stack.enter_context(TemporaryDirectory())), stack))
         recovered_s = dict.fromkeys(clusters, time.monotonic())

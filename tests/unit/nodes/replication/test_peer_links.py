@@ -11,7 +11,7 @@ import zmq
 
 from es.codec import GENESIS_HASH
 from es.replication.clock_reading import ClockReading
-from es.replication.effects import EmitBeacon, SendMessage
+from es.replication.effects import WITNESS, EmitBeacon, SendMessage
 from es.replication.messages import Ack, Beacon, Leaving, Member, Message, Mismatch, Register, pack, unpack
 from nodes.config.cluster import single_host_config
 from nodes.keys import principals
@@ -124,5 +124,19 @@ def test_handover_notice_reaches_a_backup_to_which_the_primary_has_not_reconnect
     assert may_reply(REPAIR, principals.server("a"), notice)
     backup_socket.close()
     links.close()
+    loop.close()
+    context.term()
+
+
+def test_connection_to_the_witness_stays_open_while_the_ports_are_reopened(tmp_path: Path) -> None:
+    config = single_host_config(tmp_path, cluster_id="c", faculties=0, base_port=find_free_base_port())
+    context, loop, inbox = sockets.context(), Loop(), Inbox()
+    links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
+    witness_socket = links._peer_sockets[WITNESS]
+    links.close(will_reopen=True)
+    assert not witness_socket.closed
+    links.open()
+    links.close()
+    assert witness_socket.closed
     loop.close()
     context.term()
