@@ -75,7 +75,7 @@ class _HttpConnection(H11Protocol):
         super().handle_websocket_upgrade(event)
 
 
-class ConnectionLimiter:
+class HttpConnectionLimiter:
     """Serve listening sockets with uvicorn's HTTP protocol, which gets the `protocol_arguments`."""
 
     def __init__(self, **protocol_arguments: Any) -> None:

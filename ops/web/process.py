@@ -26,7 +26,7 @@ from ops.config.directory import is_cluster_directory, is_run_by_up, write_runni
 from ops.config.settings_watcher import SettingsWatcher
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
-from ops.web.connections import ConnectionLimiter
+from ops.web.connections import HttpConnectionLimiter
 from ops.web.https import HttpsListener
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.live.log_follower import LogFollower
@@ -76,7 +76,7 @@ class _WebServer(uvicorn.Server):
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup([])
-        self._limiter = ConnectionLimiter(
+        self._limiter = HttpConnectionLimiter(
             config=self.config, server_state=self.server_state, app_state=self.lifespan.state
         )
         if not self.started:

@@ -83,7 +83,7 @@ def ask_servers(
 
 @overload
 def ask_servers(
-    servers: Mapping[str, str], request: Reserve | Answer, within_us: int, *, context: Context, security: SocketSecurity
+    servers: Mapping[str, str], request: Request, within_us: int, *, context: Context, security: SocketSecurity
 ) -> ServerReply | ProposalReply | NoReply: ...
 
 
