@@ -21,7 +21,7 @@ from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.clients.program_client import NOT_LET_IN, AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.messages import RegistrarRequest, ServerRequest
+from nodes.rooms.wire.messages import RegistrarRequest
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, Res
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.encoding import Encoding
@@ -100,7 +100,7 @@ class Sender:
     def send(self, message: Reserve, role: Principal) -> Proposal | Res: ...
     @overload
     def send(self, message: Answer, role: Principal) -> Res: ...
-    def send(self, message: ServerRequest, role: Principal) -> RegistrarAnswer | Proposal:
+    def send(self, message: RegistrarRequest | Reserve | Answer, role: Principal) -> RegistrarAnswer | Proposal:
         """Send a message to the primary, and return its answer."""
         from nodes.rooms.clients.operator_client import NoReply, ProposalReply, ask_servers
 
