@@ -1,15 +1,16 @@
 """Structured logging to stderr, or to a file with `--log-file`. Command output never goes to the log.
 
 Each line is a JSON object with the fields ts, level and event, plus others such as node, role, epoch, seq and tx. On a
-terminal and in the systemd journal, lines are formatted for human readers.
+terminal and with `--log-text`, lines are formatted for human readers. In the systemd journal, they have a priority.
 """
 
 from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
+from functools import partial
 from importlib import import_module
 from io import BufferedWriter, FileIO, TextIOWrapper
 from pathlib import Path
@@ -37,7 +38,7 @@ class _LogFile(FileIO):
             return len(data)
 
 
-def configure(*, level: str = "info", log_file: Path | None = None, **bound: object) -> TextIO:
+def configure(*, level: str = "info", log_file: Path | None = None, as_text: bool = False, **bound: object) -> TextIO:
     """Set up logging and return the log stream. Call this once, at process start.
 
     The `bound` fields, such as node="a", are added to every JSON line; a terminal shows only one process. Raises
@@ -53,8 +54,10 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
         if is_terminal
         else structlog.processors.JSONRenderer(ensure_ascii=False, default=str)
     )
+    if as_text and not is_terminal:
+        renderer = _render_text
     if log_file is None and is_journal(2):
-        renderer = _render_for_journal
+        renderer = partial(_render_for_journal, renderer)
     processors: list[Any] = [
         structlog.contextvars.merge_contextvars,
         add_log_node,
@@ -77,13 +80,18 @@ def configure(*, level: str = "info", log_file: Path | None = None, **bound: obj
     return stream
 
 
-def _render_for_journal(_logger: Any, _method: str, line: dict[str, Any]) -> str:
-    """Return the priority, the message and the other fields. The journal adds the time and the process."""
+def _render_for_journal(render: Callable[..., str], log: Any, method: str, line: dict[str, Any]) -> str:
+    """Put the priority and the message first. The journal removes the priority, so a JSON line stays valid."""
+    return with_priority(line["level"], render(log, method, {"event": line["event"], **line}))
+
+
+def _render_text(_logger: Any, _method: str, line: dict[str, Any]) -> str:
+    """Return the message and the other fields. The journal records the time, the level and the process."""
     text = str(line["event"])
     for name, value in line.items():
         if name not in ("event", "level", "ts", "process", "exception"):
             text += f" {name}={value!r}"
-    return with_priority(line["level"], f"{text}\n{line.get('exception', '')}")
+    return f"{text}\n{line.get('exception', '')}".rstrip()
 
 
 def _import_structlog(is_terminal: bool) -> Any:

@@ -32,4 +32,4 @@ def with_priority(level: str, text: str) -> str:
     """If stderr is the journal, prefix each line with the priority of a log level; see sd-daemon(3)."""
     if not is_journal(2):
         return text
-    return "\n".join(f"<{_SYSLOG_PRIORITIES[level]}>{line}" for line in text.splitlines())
+    return "\n".join(f"<{_SYSLOG_PRIORITIES[level]}>{line}" for line in text.split("\n"))

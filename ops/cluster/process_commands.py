@@ -36,7 +36,7 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
     if options["config_file"] is None and (machine := machine_of_directory(directory, config)):
         check_reachable_address(machine)
     log_file: Path | None = options["log_file"]
-    logs.configure(level=options["log_level"], log_file=log_file, node=node, process=role)
+    logs.configure(level=options["log_level"], log_file=log_file, as_text=options["log_text"], node=node, process=role)
     report_settings(SettingsWatcher(role, directory, options["config_file"]).status)
     is_under_up = options["config_file"] is None and is_run_by_up(directory)  # `up` has warned already
     if not is_under_up and (

@@ -134,11 +134,12 @@ def build_units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]
         name: str, description: str, *arguments: str, type_: str = "notify", sandbox: str = default_sandbox
     ) -> SystemdUnit:
         watchdog = "WatchdogSec=30\n" if type_ == "notify" else ""
+        log_option = "" if name == "web" else " --log-text"  # the web interface never logs JSON
         text = SERVICE.format(
             what=description,
             type=type_,
             user=user,
-            command=exec_start_line(*arguments),
+            command=exec_start_line(*arguments) + log_option,
             watchdog=watchdog,
             sandbox=sandbox,
         )

@@ -180,6 +180,9 @@ def process_options(command: Command) -> Command:
                 show_default=True,
                 help="The minimum level to log.",
             ),
+            click.option(
+                "--log-text", is_flag=True, help="Log text without time and level instead of JSON, for the journal."
+            ),
             parent_option,
         )
     ):

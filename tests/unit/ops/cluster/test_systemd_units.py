@@ -54,14 +54,14 @@ def test_systemd_unit_passes_an_unusual_directory_name_unchanged(
     program.chmod(0o755)
     monkeypatch.setattr(sys, "argv", [str(program)])
     output = subprocess.check_output(command_of(witness_unit(directory)), text=True, timeout=60)
-    assert output.splitlines() == ["witness", "--dir", str(directory)]
+    assert output.splitlines() == ["witness", "--dir", str(directory), "--log-text"]
 
 
 def test_units_written_by_python_dash_m_name_an_executable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "argv", [str(tmp_path / "aulario/__main__.py")])
     command = command_of(witness_unit(tmp_path))
     assert os.access(command[0], os.X_OK)
-    assert command[-5:-2] == ["-m", "aulario", "witness"]
+    assert command[-6:-3] == ["-m", "aulario", "witness"]
 
 
 def server_units(directory, **settings):

@@ -71,7 +71,14 @@ def test_config_validate_and_process_startup_warn_about_an_ineffective_profile(t
     # These would outlast the test.
     monkeypatch.setattr(process_commands, "ignore_hangup_without_terminal", lambda: None)
     monkeypatch.setattr("nodes.process.exporter._describe_settings", None)
-    options = {"parent": None, "directory": tmp_path, "config_file": None, "log_file": None, "log_level": "info"}
+    options = {
+        "parent": None,
+        "directory": tmp_path,
+        "config_file": None,
+        "log_file": None,
+        "log_level": "info",
+        "log_text": False,
+    }
     with capture_logs() as lines:
         process_commands.initialize_process("witness", "witness", options)
     assert ["has no effect" in line["event"] for line in lines] == [True]
