@@ -108,7 +108,11 @@ def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
     for machine, (labels, settings) in _find_outliers(cluster, "configuration_digests").items():
         problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
         restart = "restart_later" if cluster.must_keep_running(labels) else "restart"
-        step = [Text("correct_settings"), Text(restart, processes=abbreviate_list(labels))]
+        step = [Text("correct_settings")]
+        # A web interface applies `[web.people]` and `[mail]` itself, and reports any other edit of `[web]`.
+        reloads = set(settings) <= {"web", "mail"} and all(cluster.processes[label].get("settings") for label in labels)
+        if not reloads:
+            step.append(Text(restart, processes=abbreviate_list(labels)))
         blocks = _has_blocked_link(cluster, labels) and any(name in _CONNECTION_SETTINGS for name in settings)
         yield DetectedCause(problem, machine, step, labels if blocks else (), symptom_of=labels, is_warning=not blocks)
 

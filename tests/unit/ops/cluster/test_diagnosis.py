@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.process.jobs import read_job_status
+from nodes.process.jobs import JobStatus
 from ops.cluster import diagnosis as package
 from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
 from ops.cluster.status_polling import process_entries, process_label
@@ -95,14 +95,21 @@ def test_processes_that_have_not_read_an_edit_are_named_instead_of_the_one_that_
     assert outdated == ["server-a, web-a", "web-b", "witness, faculty-1"]
 
 
-@pytest.mark.parametrize(("days_on_b", "expected"), [(1, []), (3.5, ["3 days old"]), (None, ["9 days old"])])
-def test_newest_backup_of_any_machine_decides_whether_it_is_outdated(tmp_path, days_on_b, expected):
+@pytest.mark.parametrize("settings", [None, {"pending_restart": [], "error": None, "under_up": False}])
+def test_different_people_need_a_restart_only_in_an_earlier_release(settings):
     status, processes = recorded("healthy")
-    stored = '{"failing": false, "last_success_s": %s, "last_error_s": null, "last_error": null}'
+    processes["web-b"]["configuration_digests"]["web"] = "other"
+    processes["web-b"]["settings"] = settings
+    [cause] = diagnose(status).causes
+    assert ("restart web-b" in cause.next_step) == (settings is None)
+
+
+@pytest.mark.parametrize(("days_on_b", "expected"), [(1, []), (3.5, ["3 days old"]), (None, ["9 days old"])])
+def test_newest_backup_of_any_machine_decides_whether_it_is_outdated(days_on_b, expected):
+    status, processes = recorded("healthy")
     for label, days in (("server-a", 9.5), ("server-b", days_on_b)):
-        if days is not None:
-            (tmp_path / label).write_text(stored % (time.time() - days * 86_400))
-        processes[label]["jobs"] = {"backup": read_job_status(tmp_path / label).describe()}
+        job = JobStatus(last_success_s=days and time.time() - days * 86_400)
+        processes[label]["jobs"] = {"backup": job.describe()}
     assert [cause.message.rpartition(" is ")[2] for cause in diagnose(status).causes] == expected
 
 
