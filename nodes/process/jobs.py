@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 BACKUP_STATUS_FILE: Final = "backup-status.json"
 """`aulario backup` leaves this file in each local server's directory, and the server reports it."""
 
+_FORMAT: Final = 1
+
 
 @dataclass(slots=True)
 class JobStatus:
@@ -40,11 +42,16 @@ Jobs = Callable[[], Mapping[str, JobStatus]]
 """Returns a process's jobs by name."""
 
 
+def encode_job_status(job: JobStatus) -> str:
+    return json.dumps({"format": _FORMAT, "job": asdict(job)})
+
+
 def read_job_status(path: Path) -> JobStatus:
-    """Return the status in a file, or that of a job that has never run."""
+    """Return the status in a file, or that of a job that has never run if the file is missing or unreadable."""
     try:
-        return JobStatus(**json.loads(path.read_bytes()))
-    except (OSError, ValueError, TypeError):
+        stored = json.loads(path.read_bytes())
+        return JobStatus(**stored["job"]) if stored["format"] == _FORMAT else JobStatus()
+    except (OSError, ValueError, TypeError, KeyError):
         return JobStatus()
 
 

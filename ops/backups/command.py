@@ -11,7 +11,7 @@ import shutil
 import time
 from collections.abc import Sequence
 from contextlib import closing, suppress
-from dataclasses import asdict, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -28,7 +28,7 @@ from nodes.config.file import render_toml
 from nodes.keys.allow_list import AllowList
 from nodes.keys.principals import WITNESS
 from nodes.keys.public_keys import add_to_allow_list, allowed_directory, load_public_key
-from nodes.process.jobs import BACKUP_STATUS_FILE, read_job_status
+from nodes.process.jobs import BACKUP_STATUS_FILE, encode_job_status, read_job_status
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.web_files import write_web_backup
@@ -101,7 +101,7 @@ def _record_outcome(config: ClusterConfig, error: str | None) -> None:
         else:
             job.record_error(error)
         with suppress(OSError):  # the server is on another machine, or its disk is failing and needs this backup
-            write_file_atomically(path, json.dumps(asdict(job)))
+            write_file_atomically(path, encode_job_status(job))
             path.chmod(0o644)  # the server must be able to read it, even if root made the backup
 
 

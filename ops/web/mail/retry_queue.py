@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
+import logging
 import os
-from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -14,6 +14,9 @@ from ops.config.directory import write_file_atomically
 from ops.web.mail.relay import Draft, MailError
 
 MESSAGES_MAX: Final = 1_000
+_FORMAT: Final = 1
+
+_logger = logging.getLogger(__name__)
 
 
 class OutgoingMessage(NamedTuple):
@@ -22,6 +25,17 @@ class OutgoingMessage(NamedTuple):
     created_s: float
     identity: tuple[object, ...]
     draft: Draft
+
+
+def _encode_message(message: OutgoingMessage) -> str:
+    return json.dumps({"format": _FORMAT, **message._asdict(), "draft": message.draft._asdict()})
+
+
+def _decode_message(data: bytes) -> OutgoingMessage:
+    stored = json.loads(data)
+    if stored["format"] != _FORMAT:
+        raise ValueError(f"unknown format {stored['format']}")
+    return OutgoingMessage(stored["created_s"], tuple(stored["identity"]), Draft(**stored["draft"]))
 
 
 class RetryQueue:
@@ -34,9 +48,11 @@ class RetryQueue:
     def load(self) -> None:
         messages = []
         for path in self._directory.glob("*.json"):
-            with suppress(ValueError):  # after a power cut in `add`, the log still has the message as unsent
-                created_s, identity, draft = json.loads(path.read_bytes())
-                messages.append(OutgoingMessage(created_s, tuple(identity), Draft(*draft)))
+            try:
+                messages.append(_decode_message(path.read_bytes()))
+            except (OSError, ValueError, TypeError, KeyError) as error:
+                # After a power cut in `add`, the log still has the message as unsent.
+                _logger.warning("could not read the waiting message %s (%r); skipping it", path, error)
         self.messages = sorted(messages)
 
     def add(self, message: OutgoingMessage) -> None:
@@ -48,7 +64,7 @@ class RetryQueue:
         path = self._path(message)
         try:
             self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-            write_file_atomically(path, json.dumps(message))
+            write_file_atomically(path, _encode_message(message))
             with path.open("rb") as file:
                 os.fsync(file.fileno())
             flush_directory(self._directory)

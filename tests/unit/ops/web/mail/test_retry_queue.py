@@ -1,5 +1,8 @@
 """Refused messages survive a restart."""
 
+import shutil
+from pathlib import Path
+
 import pytest
 
 from ops.web.mail import retry_queue
@@ -8,7 +11,7 @@ from ops.web.mail.retry_queue import OutgoingMessage, RetryQueue
 
 FIRST = OutgoingMessage(1.5, ("c", 3, 4, "owner:ana"), Draft("ana@example.edu", "Cálculo", "Approved\n"))
 SECOND = FIRST._replace(created_s=2.5, identity=("c", 5, 6, "owner:ana"))
-STORED = r'[1.5, ["c", 3, 4, "owner:ana"], ["ana@example.edu", "C\u00e1lculo", "Approved\n"]]'
+SAMPLE = Path(__file__).with_name("retry-queue-format-1")
 
 
 def reopened(directory):
@@ -28,7 +31,12 @@ def test_queue_is_bounded_and_keeps_its_order(tmp_path, monkeypatch):
     assert reopened(tmp_path).messages == [SECOND]
 
 
-def test_stored_sample_is_read_and_a_torn_file_is_skipped(tmp_path):
-    (tmp_path / "sample.json").write_text(STORED)
-    (tmp_path / "torn.json").write_text(STORED[:20])
+def test_stored_sample_is_read_and_unreadable_files_are_skipped(tmp_path, caplog):
+    [sample] = SAMPLE.iterdir()
+    shutil.copy(sample, tmp_path)
+    (tmp_path / "torn.json").write_text(sample.read_text()[:20])
+    (tmp_path / "newer.json").write_text(sample.read_text().replace('"format": 1', '"format": 2'))
     assert reopened(tmp_path).messages == [FIRST]
+    assert "unknown format 2" in caplog.text
+    reopened(tmp_path).discard(FIRST)
+    assert {path.stem for path in tmp_path.iterdir()} == {"torn", "newer"}
