@@ -181,6 +181,33 @@ def test_relay_that_is_down_or_silent_delays_only_the_mail(campus, server):
     assert len(server.messages) == 1
 
 
+def test_recovered_relay_ends_the_warning_of_the_interface_that_did_not_send(campus, server):
+    campus.open_term("recovery", ["Abeto"])
+    with campus.second_interface() as interface:
+
+        def failing():
+            name = 'rsm_job_failing{name="mail"}'
+            return campus.metric(name), metrics(interface.http)[name]
+
+        server.stop()
+        try:
+            campus.ask("Ana", "Abeto")
+            wait_for(lambda: failing() == (1, 1), "a failure on both interfaces")
+        finally:
+            server.start()
+        wait_for_mail(server, SCIENCE)
+        wait_for(lambda: failing() == (0, 0), "the end of both warnings")
+
+
+@pytest.mark.parametrize("reply", [f"530 5.7.0 <{SCIENCE}>: Sign in", f"450 4.2.0 <{SCIENCE.upper()}>: Sign in"])
+def test_status_never_names_a_recipient(campus, server, reply):
+    campus.open_term(f"private-{reply[:3]}", [f"Sauce{reply[:3]}"])
+    server.recipient_replies[SCIENCE].append(reply)
+    campus.ask("Ana", f"Sauce{reply[:3]}")
+    wait_for_mail(server, SCIENCE)
+    assert f"{reply[:9]} <RECIPIENT>: Sign in" in campus.run("status", "-o", "json")
+
+
 def test_changes_without_a_pause_do_not_hold_up_the_mail(campus, server, monkeypatch):
     campus.open_term("steady", ["Guayacán"])
     campus.ask("Ana", "Guayacán")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import re
 import threading
 import time
 from collections import Counter
@@ -23,7 +24,7 @@ from uuid import uuid4
 from es.errors import LogInUse
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import ClusterConfig
-from nodes.config.mail import MailConfig
+from nodes.config.mail import MailConfig, split_sender
 from nodes.process.jobs import JobStatus
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.messages import DirectoryRequest
@@ -57,6 +58,8 @@ _EVENTS_PER_TURN: Final = 1_000
 _RETRIES_PER_CONNECTION: Final = 10
 """A relay ends a session that has too many refusals."""
 
+_ADDRESS: Final = re.compile(r"[^\s<>]+@[\w.-]*\w")
+
 _Result = TypeVar("_Result")
 _logger = logging.getLogger(__name__)
 
@@ -80,6 +83,7 @@ class MailSender:
         self._retry_at_s = 0.0
         self._poll_s = POLL_S
         self.job = JobStatus()
+        self._position_at_error: MailPositionSaved | None = None
         self.results: Counter[str] = Counter()
         self.errors = 0
         self._sent_seq = self._scanned_seq = 0
@@ -134,12 +138,13 @@ class MailSender:
                     if self._follower.has_caught_up():
                         await self._retry_if_due()
                         await self._advance()
+                        await self._check_recovery()
                 except (LogInUse, _PositionLost):
                     pass  # another process is sending
                 except Exception as error:
                     self.errors += 1
                     if str(error) != NOT_ACTIVATED_REASON:  # `status` reports an unfinished upgrade itself
-                        self.job.record_error(str(error))
+                        self._record_error(str(error))
                     _logger.warning("could not send mail: %s", error, exc_info=not isinstance(error, MailError))
                     await asyncio.sleep(self._quiet_s / 2)
         finally:
@@ -273,7 +278,26 @@ class MailSender:
 
     def _report_failure(self, recipient: str, reason: str) -> None:
         _logger.warning("could not send mail to %s: %s", recipient, reason)
-        self.job.record_error(reason.replace(recipient, "RECIPIENT"))  # the status needs no sign-in
+        self._record_error(reason)
+
+    def _record_error(self, reason: str) -> None:
+        """Record an error without recipients' addresses, because the status needs no sign-in."""
+        _, sender = split_sender(self._mail.sender)
+        self.job.record_error(_ADDRESS.sub(lambda match: sender if match[0] == sender else "RECIPIENT", reason))
+        self._position_at_error = self._saved_position()
+
+    async def _check_recovery(self) -> None:
+        """End the warning if another interface has sent mail since the error, and this one can reach the relay.
+
+        An outage of the relay fails on every interface, but afterwards only one of them has anything to send.
+        """
+        position = self._saved_position()
+        if not self.job.failing or self._queue.messages or position is None or position == self._position_at_error:
+            return
+        # A range that expired unsent has no recipient.
+        if position.sender != self._name and position.is_finished and position.recipient:
+            async with self._connect():
+                self.job.failing = False
 
     async def _retry_if_due(self) -> None:
         for message in self._queue.messages:
