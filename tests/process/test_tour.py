@@ -18,6 +18,7 @@ from tests.web.client import Client, Upload
 def follow_the_suggestions(page):
     page.goto("/hoy")
     page.click("Watch the next failover")
+    assert "no time zone" not in page.text("main").lower()
     assert re.search("Last failovers.*Detection.* ms", page.text("main"))
 
     page.goto("/hoy")
@@ -72,6 +73,7 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
         "AULARIO_KEYS": str(own_cluster / "keys"),
         "TMPDIR": str(scratch),
         "PATH": "",
+        "TZ": "UTC",
     }
     with spawn("tour", settings=settings, stderr=console) as tour:
         try:

@@ -23,6 +23,7 @@ from ops.cluster.listen_address import IpAddress, listen_option
 from ops.cluster.prometheus.command import PROGRAM as PROMETHEUS
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
 from ops.config.directory import prepare_cluster, tour_list_path
+from ops.config.machine_zone import machine_uses_utc
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
 from ops.lab.tour.client import TourClient
@@ -71,7 +72,10 @@ def tour(
         click.echo("Starting a cluster and filling an invented term...", err=True)
         base_port = None if default_ports else find_free_base_port()
         rooms = format_catalog_csv(campus_rooms())
-        config = prepare_cluster(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
+        # An invented campus may as well be in UTC, so it needs no warning about a missing zone.
+        needs_zone = machine_uses_utc() and "AULARIO_TIME_ZONE" not in os.environ
+        overrides = {"time_zone": "UTC"} if needs_zone else {}
+        config = prepare_cluster(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides=overrides)
         set_display_zone(config.time_zone)
         term = InventedTerm(config.term, today(), config.faculty_names())
         with running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster:
