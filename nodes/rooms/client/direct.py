@@ -26,7 +26,14 @@ from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, deco
 from nodes.rooms import principals, wire
 from nodes.rooms.client.routing import configured_program_ids
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
-from nodes.rooms.faculty.effects import AbandonTransaction, AnswerProgram, Effect, RecordLatency, SubmitToServer
+from nodes.rooms.faculty.effects import (
+    AbandonTransaction,
+    AnswerProgram,
+    DiscardUnsent,
+    Effect,
+    RecordLatency,
+    SubmitToServer,
+)
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
 from nodes.rooms.faculty.server_connections import PersistentConnections
@@ -264,7 +271,6 @@ class _Channel(PersistentConnections):
         self.core = _DirectCore(client.config, settings)
         for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
             self.core.on_heartbeat(heartbeat, arrival)
-        self._active_server = self.core.active_server
         self._dealers: dict[str, Socket] = {}
         for server, endpoint in settings.servers.items():
             dealer = sockets.connect_request_dealer(
@@ -284,10 +290,6 @@ class _Channel(PersistentConnections):
 
     def execute(self, effects: list[Effect]) -> None:
         client = self._client
-        # The core submits all requests to the next primary again, oldest first. Unsent ones must not overtake them.
-        if self._active_server != self.core.active_server:
-            self._active_server = self.core.active_server
-            self._unsent_messages.clear()
         for effect in effects:
             match effect:
                 # The frequent effects come first, and are not destructured by the pattern, which is slow.
@@ -304,6 +306,8 @@ class _Channel(PersistentConnections):
                     submission.on_result(response)
                 case AbandonTransaction(transaction_id):
                     self.abandon(transaction_id)
+                case DiscardUnsent():
+                    self.discard_unsent()
 
     def search_for_primary(self, now: ClockReading) -> None:
         """Try the next server that is connected but silent, because a firewall may pass requests but not heartbeats."""

@@ -29,6 +29,7 @@ from nodes.rooms.faculty.effects import (
     AbandonTransaction,
     AcknowledgeEmptyArray,
     AnswerProgram,
+    DiscardUnsent,
     Effect,
     RecordLatency,
     RecordOutage,
@@ -85,6 +86,10 @@ class Uplink(Protocol):
 
     def abandon(self, transaction_id: str) -> None:
         """Drop the transaction's unsent message and close its dedicated connection, if any."""
+        ...
+
+    def discard_unsent(self) -> None:
+        """Drop all unsent messages, but keep the connections."""
         ...
 
     def flush(self) -> None:
@@ -351,6 +356,8 @@ class FacultyShell:
                     self.metrics.observe_outage(phase, duration_us)
                 case AbandonTransaction(transaction_id):
                     self._uplink.abandon(transaction_id)
+                case DiscardUnsent():
+                    self._uplink.discard_unsent()
                 case ServerChanged(previous, current, epoch):
                     logger().info("server changed", previous=previous, current=current, epoch=epoch)
                 case RejectImpersonation(ReplyRoute() as route, reason):

@@ -40,14 +40,13 @@ class PersistentConnections(ABC):
         """Send a payload to a server. Return False if its socket is full."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
-        # After a failover, all transactions are submitted again, oldest first. An unsent one must not overtake them.
-        unsent = self._unsent_messages.get(transaction_id)
-        if unsent is not None and unsent[0] != server:
-            del self._unsent_messages[transaction_id]
         self._unsent_messages[transaction_id] = server, message
 
     def abandon(self, transaction_id: str) -> None:
         self._unsent_messages.pop(transaction_id, None)
+
+    def discard_unsent(self) -> None:
+        self._unsent_messages.clear()
 
     def flush(self) -> None:
         outbox: dict[str, dict[str, Reserve | Answer]] = {}
@@ -106,6 +105,9 @@ class PerRequestConnections(ABC, Generic[C]):
         connection = self._connections.pop(transaction_id, None)
         if connection is not None:
             self.close_connection(connection.handle)
+
+    def discard_unsent(self) -> None:
+        self._unsent_messages.clear()
 
     def flush(self) -> None:
         for transaction_id, (server, message) in list(self._unsent_messages.items()):

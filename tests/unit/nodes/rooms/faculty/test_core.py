@@ -24,6 +24,7 @@ from nodes.rooms.faculty.core import (
 from nodes.rooms.faculty.effects import (
     AbandonTransaction,
     AnswerProgram,
+    DiscardUnsent,
     Effect,
     RecordLatency,
     RecordOutage,
@@ -244,6 +245,7 @@ def test_a06_in_flight_transactions_move_to_the_new_server_at_once(faculty: Facu
     faculty.ask(REQUEST._replace(transaction_id="t2"))
     faculty.receive(FULL_PROPOSAL)
     assert faculty.heartbeat("b", epoch=2) == [
+        DiscardUnsent(),
         RecordOutage("without_server", 0),
         ServerChanged("a", "b", 2),
         SubmitToServer("t1", "b", Answer("t1", 3, True)),

@@ -72,6 +72,7 @@ def test_unsent_message_does_not_overtake_older_ones_after_a_failover() -> None:
     uplink.submit("t1", "a", reserve("t1"))
     uplink.flush()
     uplink.submit("t2", "a", reserve("t2"))
+    uplink.discard_unsent()
     for transaction_id in ("t1", "t2"):
         uplink.submit(transaction_id, "b", reserve(transaction_id))
     uplink.flush()
