@@ -8,7 +8,7 @@ from datetime import date, datetime
 from typing import Any, Self, cast
 from uuid import uuid4
 
-from aulario._library.errors import Error, InvalidArgument, UnknownOutcome
+from aulario._library.errors import Error, InvalidArgument, Refused, UnknownOutcome
 from aulario._library.process import WorkerProcess
 from aulario._library.results import Booking, Event, Result
 
@@ -75,6 +75,10 @@ class Log:
 class Client(Log):
     """A client of a cluster, from `connect`. Every call waits out a failover."""
 
+    def __init__(self, path: str | os.PathLike[str], *options: str) -> None:
+        super().__init__(path, *options)
+        self._plans_in_doubt: dict[str, object] = {}
+
     def book(
         self,
         program: str,
@@ -96,7 +100,7 @@ class Client(Log):
         partial: bool = False,
     ) -> Result:
         """Book rooms, by default one classroom, and return ACCEPTED or DENIED. Repeating an `id` repeats its result."""
-        return self._write("book", locals(), "id")
+        return self._request("book", locals())
 
     def hold(
         self,
@@ -119,15 +123,15 @@ class Client(Log):
         partial: bool = False,
     ) -> Result:
         """Like `book`, but the rooms are HELD for a few minutes, until `confirm` or `reject`."""
-        return self._write("hold", locals(), "id")
+        return self._request("hold", locals())
 
     def confirm(self, id: str, *, faculty: int) -> Result:
         """Accept held rooms. The first answer counts, so the result may also be REJECTED or EXPIRED."""
-        return self._write("confirm", locals())
+        return self._write("confirm", locals(), id=id)
 
     def reject(self, id: str, *, faculty: int, reason: str | None = None) -> Result:
         """Give up held rooms. The first answer counts, so the result may also be ACCEPTED or EXPIRED."""
-        return self._write("reject", locals())
+        return self._write("reject", locals(), id=id)
 
     def change(
         self,
@@ -147,7 +151,7 @@ class Client(Log):
         change_id: str | None = None,
     ) -> Result:
         """Change a booking from now on, or only on some days. Return CHANGED, or DENIED if no room is free."""
-        return self._write("change", {**locals(), "is_retry": change_id is not None}, "change_id")
+        return self._plan_and_send("plan_change", locals())
 
     def release(
         self,
@@ -161,13 +165,36 @@ class Client(Log):
         change_id: str | None = None,
     ) -> Result:
         """Release a booking from now on (RELEASED), or cancel its meetings on some days (CHANGED)."""
-        return self._write("release", {**locals(), "is_retry": change_id is not None}, "change_id")
+        return self._plan_and_send("plan_release", locals())
 
-    def _write(self, function: str, arguments: dict[str, Any], generated_id: str | None = None) -> Result:
-        # The id is drawn here, so that it is known even if the worker dies.
-        if generated_id is not None and arguments[generated_id] is None:
-            arguments = {**arguments, generated_id: str(uuid4())}
-        ids = {name: arguments[name] for name in ("id", "change_id") if name in arguments}
+    def _request(self, function: str, arguments: dict[str, Any]) -> Result:
+        # Ids are drawn in this process, so that they are known even if the worker dies.
+        if arguments["id"] is None:
+            arguments = {**arguments, "id": str(uuid4())}
+        return self._write(function, arguments, id=arguments["id"])
+
+    def _plan_and_send(self, planner: str, arguments: dict[str, Any]) -> Result:
+        """Send a change. A call whose outcome was unknown sends its first message again.
+
+        A new plan would have a later position, and so could repeat a release that someone has undone since.
+        """
+        is_retry = arguments["change_id"] is not None
+        if not is_retry:
+            arguments = {**arguments, "change_id": str(uuid4())}
+        key = repr((planner, arguments))
+        plan = self._plans_in_doubt.get(key) or self._call(planner, {**arguments, "is_retry": is_retry})
+        try:
+            result = self._write("send_change", {"plan": plan}, id=arguments["id"], change_id=arguments["change_id"])
+        except (UnknownOutcome, KeyboardInterrupt):
+            self._plans_in_doubt[key] = plan
+            raise
+        except Refused:
+            self._plans_in_doubt.pop(key, None)
+            raise
+        self._plans_in_doubt.pop(key, None)
+        return result
+
+    def _write(self, function: str, arguments: dict[str, Any], **ids: str) -> Result:
         remedy = "repeat the call with " + ", ".join(f"{name}={value!r}" for name, value in ids.items())
         try:
             return cast(Result, self._call(function, arguments))

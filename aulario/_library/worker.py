@@ -9,7 +9,7 @@ import traceback
 from collections.abc import Callable, Mapping
 from functools import cache
 from pathlib import Path
-from typing import Any, Final, get_type_hints
+from typing import Any, BinaryIO, Final, get_type_hints
 
 import click
 import msgspec
@@ -36,6 +36,12 @@ def main(path: str, operator: str | None = None) -> None:
     """Answer calls until the caller closes the pipe. `operator` is None for a log, and "" for the default key."""
     replies = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # nothing that is printed may reach the pipe
+    # Within a command's context, `load_history` keeps the history, so a change does not replay the log again.
+    with click.Context(click.Command("aulario")):
+        _answer_calls(path, operator, replies)
+
+
+def _answer_calls(path: str, operator: str | None, replies: BinaryIO) -> None:
     target: Reader | None = None
     for line in sys.stdin.buffer:
         name, arguments = json.loads(line)

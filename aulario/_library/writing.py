@@ -1,5 +1,6 @@
 """Internal: plan and send bookings and changes, in the worker process."""
 
+import pickle
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -102,6 +103,11 @@ class Call(msgspec.Struct, kw_only=True):
         return str(uuid5(NAMESPACE_OID, msgspec.json.encode(arguments, order="sorted").decode()))
 
 
+class SendCall(msgspec.Struct):
+    plan: str
+    """From `_encode_plan`. The caller keeps it, so that it outlives this process."""
+
+
 class Writer(Reader):
     def __init__(self, path: Path, operator: str) -> None:
         if is_standalone_log(path):
@@ -133,7 +139,7 @@ class Writer(Reader):
         role = self._role_for(call.faculty)
         return _to_result(call, self._sender.send(Answer(call.id, call.faculty, False, reason=call.reason or ""), role))
 
-    def change(self, call: Call) -> Result:
+    def plan_change(self, call: Call) -> str:
         scope = ScopeOptions(call.first, call.last, call.on).to_scope()
         values = NewValues(
             seats=call.seats,
@@ -148,9 +154,9 @@ class Writer(Reader):
             raise InvalidArgument("nothing to change; give when, seats, needs, name, details, weeks, first or last")
         base = self._empty_correction(call, call.reason or values.default_reason)
         command, problem = self._plan(call, base, partial(build_amendment_command, values=values, scope=scope))
-        return self._send_change(call, command, problem)
+        return _encode_plan(call, command, problem)
 
-    def release(self, call: Call) -> Result:
+    def plan_release(self, call: Call) -> str:
         require_valid_name("reason", call.reason or "")
         scope = ScopeOptions(call.first, call.last, call.on).to_scope()
         base = self._empty_correction(call, call.reason or "")
@@ -159,8 +165,11 @@ class Writer(Reader):
             return build_release_command(base, (call.faculty, call.id), booking, scope)
 
         if not release_needs_calendar(scope):
-            return self._send_change(call, build(base, None))
-        return self._send_change(call, *self._plan(call, base, build, is_release=True))
+            return _encode_plan(call, build(base, None))
+        return _encode_plan(call, *self._plan(call, base, build, is_release=True))
+
+    def send_change(self, call: SendCall) -> Result:
+        return self._send_change(*pickle.loads(bytes.fromhex(call.plan)))
 
     def _load_settings(self) -> None:
         self.cluster = self.cluster._replace(cached_configuration=None).with_cached_configuration()
@@ -226,10 +235,7 @@ class Writer(Reader):
 
         return query_current_log(self.cluster, RequestHistory(), plan)
 
-    def _send_change(self, call: Call, command: Release | CorrectPlacements, problem: str = "") -> Result:
-        # A retry's problem may be the effect of its first attempt. The primary then finds that reply by its id.
-        if problem and not call.is_retry:
-            raise InvalidArgument(problem)
+    def _send_change(self, call: Call, command: Release | CorrectPlacements, problem: str) -> Result:
         answer = self._sender.send(command_to_request(command), principals.principal(command.actor))
         result = _to_result(call, answer)
         if problem and not result.receipt:
@@ -242,6 +248,13 @@ class Writer(Reader):
         if result.status == Status.CHANGED:
             return replace(result, rooms=read_once_committed(self.cluster, answer.receipt, read_rooms) or ())
         return result
+
+
+def _encode_plan(call: Call, command: Release | CorrectPlacements, problem: str = "") -> str:
+    # A retry's problem may be the effect of its first attempt. The primary then finds that reply by its id.
+    if problem and not call.is_retry:
+        raise InvalidArgument(problem)
+    return pickle.dumps((call, command, problem)).hex()
 
 
 def _to_result(call: Call, answer: RegistrarAnswer | Proposal) -> Result:

@@ -8,6 +8,7 @@ import signal
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
 from uuid import uuid4
@@ -181,21 +182,44 @@ def test_client_recovers_from_the_death_of_its_worker(client, name):
     assert [booking.id for booking in client.bookings(program=name)] == [unknown.value.id]
 
 
+@contextmanager
+def unable_to_commit(running):
+    """The primary can neither commit without its backup nor drop it without the witness."""
+    status = running.complete_status()
+    try:
+        for pid in (running.passive()["pid"], status["witness"]["pid"]):
+            running.kill(pid, signal.SIGSTOP)
+        yield
+    finally:
+        running.thaw()
+    running.wait_ready()
+
+
 def test_call_that_timed_out_takes_effect_once(running, client, tmp_path, name):
     timing = replace(running.config.timing, answer_ms=1_500)
-    with connect_with(replace(running.config, timing=timing), tmp_path) as impatient:
-        status = running.complete_status()
-        try:
-            # The primary can neither commit without its backup nor drop it without the witness.
-            for pid in (running.passive()["pid"], status["witness"]["pid"]):
-                running.kill(pid, signal.SIGSTOP)
-            with pytest.raises(aulario.UnknownOutcome, match="no primary answered") as unknown:
-                impatient.book(name, faculty=1)
-        finally:
-            running.thaw()
-    running.wait_ready()
+    with (
+        connect_with(replace(running.config, timing=timing), tmp_path) as impatient,
+        unable_to_commit(running),
+        pytest.raises(aulario.UnknownOutcome, match="no primary answered") as unknown,
+    ):
+        impatient.book(name, faculty=1)
     assert client.book(name, faculty=1, id=unknown.value.id).status == "ACCEPTED"
     assert len(client.bookings(program=name)) == 1
+
+
+def test_repeated_cancellation_sends_its_first_message_again(running, client, tmp_path, name):
+    client.book(name, faculty=1, term="T", when="Mo 16-18", id=name, last=MONDAYS[1])
+    timing = replace(running.config.timing, answer_ms=1_500)
+    with connect_with(replace(running.config, timing=timing), tmp_path) as impatient:
+        with unable_to_commit(running), pytest.raises(aulario.UnknownOutcome) as unknown:
+            impatient.release(name, faculty=1, reason="ill", on=MONDAYS[0])
+        wait_for(lambda: len(client.bookings(program=name)[0].meetings) == 1, "the late cancellation")
+        # The meeting is now the booking's only one, so a new plan would release the booking.
+        run(running, "change", name, "--restore", "--on", MONDAYS[0])
+        client.release(name, faculty=1, reason="ill", on=MONDAYS[1])
+        result = impatient.release(name, faculty=1, reason="ill", on=MONDAYS[0], change_id=unknown.value.change_id)
+    assert result.status == "CHANGED"
+    assert [meeting.start.date() for meeting in client.bookings(program=name)[0].meetings] == MONDAYS[:1]
 
 
 @pytest.mark.parametrize("count", [90, pytest.param(1_000, marks=[pytest.mark.prove, pytest.mark.timeout(600)])])
