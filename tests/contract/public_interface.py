@@ -19,6 +19,7 @@ from unittest.mock import patch
 import click
 from starlette.routing import BaseRoute, Route, WebSocketRoute
 
+import aulario
 from nodes.config.web_proxy import WebConfig
 from ops.chat.bootstrap import ensure_chat_directory
 from ops.cli import cli
@@ -46,8 +47,8 @@ def public_modules() -> Iterator[str]:
 
 
 def public_names() -> Iterator[str]:
-    """Yield the definitions of the public modules, and those that the manual's examples import."""
-    paths = []
+    """Yield what `aulario` exports, what the public modules define, and what the manual's examples import."""
+    paths = [f"aulario:{name}" for name in aulario.__all__]
     for module in public_modules():
         source = Path(import_module(module).__file__).read_text(encoding="utf-8")
         paths += [f"{module}:{name}" for name in _defined_names(ast.parse(source).body)]
@@ -56,7 +57,8 @@ def public_names() -> Iterator[str]:
             paths += [f"{module}:{name}" for name in names.split(", ")]
     for path in paths:
         yield _with_signature(path)
-        if inspect.isclass(cls := resolve_name(path)) and cls.__module__ == path.partition(":")[0]:
+        module = path.partition(":")[0]
+        if inspect.isclass(cls := resolve_name(path)) and module in (cls.__module__, "aulario"):
             yield from (_with_signature(f"{path}.{member}") for member in _class_members(cls))
 
 

@@ -14,7 +14,8 @@ from pkgutil import resolve_name
 
 import pytest
 
-from tests.contract.public_interface import RELEASED, commands, read_released, routes
+import aulario
+from tests.contract.public_interface import RELEASED, commands, public_names, read_released, routes
 
 RELEASES = sorted({file.stem for file in RELEASED.glob("*.txt")} - {"tuple_lengths", "commands", "routes"})
 
@@ -29,6 +30,15 @@ def test_released_names_still_exist(release: str) -> None:
 def test_released_signatures_are_still_accepted(release: str) -> None:
     signatures = [line for line in read_released(release) if "(" in line]
     assert [line for line in signatures if not _accepts_released_arguments(line)] == []
+
+
+@pytest.mark.slow
+def test_next_release_records_the_python_interface() -> None:
+    lines = [line for line in public_names() if line.startswith("aulario:")]
+    paths = {line.partition("(")[0] for line in lines}
+    assert {f"aulario:{name}" for name in (*aulario.__all__, "Client.book", "Result.rooms")} <= paths
+    assert all(map(_exists, paths))
+    assert [line for line in lines if "(" in line and not _accepts_released_arguments(line)] == []
 
 
 def _exists(path: str) -> bool:
