@@ -428,3 +428,50 @@ def test_unknown_booking_has_a_warning_while_the_log_is_being_read(browse, term,
     monkeypatch.setattr(LogFollower, "has_caught_up", lambda _: False)
     page.reload()
     assert "may be outdated" in page.text(".note.warning")
+
+
+def preview_edit(page, _term):
+    page.click("Edit the booking")
+    page.fill("Enrollment", "90")
+    page.submit()
+
+
+def preview_new_time(page, _term):
+    page.click("Change the time")
+    page.fill("#dia", "2026-10-22")
+    page.submit()
+
+
+def preview_room_move(page, term):
+    page.goto(f"/aulas/corregir?periodo={term}&accion=mover&aula={term}-1")
+    page.fill("#motivo", "noise")
+    page.submit()
+
+
+@pytest.mark.parametrize(
+    ("preview", "first_day", "room"), [(preview_edit, 20, 2), (preview_new_time, 22, 1), (preview_room_move, 20, 2)]
+)
+def test_preview_that_is_planned_again_keeps_a_colleagues_change(site, book, term, preview, first_day, room):
+    page = book("Algebra", "Tue 10-12", "--transaction-id", term)
+    booking_url = page.url
+    preview(page, term)
+    site.run("release", term, "--faculty", 1, "--on", "2026-10-27", "--reason", "ill")
+    page.submit()
+    assert "confirm again" in page.text("[role=alert]")
+    page.submit()
+    page.goto(booking_url)
+    assert meetings(page)[-4:-1] == [
+        f"October {first_day} 10:00–12:00 {term}-{room}",
+        "October 27 10:00–12:00 cancelled",
+        f"November 3 10:00–12:00 {term}-{room}",
+    ]
+
+
+@pytest.mark.parametrize("preview", [preview_edit, preview_new_time, preview_room_move])
+def test_preview_of_a_booking_that_was_released_shows_only_the_difference(site, book, term, preview):
+    page = book("Algebra", "Tue 10-12", "--transaction-id", term)
+    preview(page, term)
+    site.run("release", term, "--faculty", 1, "--reason", "no students")
+    page.submit()
+    assert "Nothing was changed" in page.text("[role=alert]")
+    assert (page.count("#conflicts"), page.count("main button.main")) == (1, 0)

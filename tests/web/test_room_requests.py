@@ -161,6 +161,20 @@ def test_withdrawing_an_approved_request_changes_nothing(lecturer, coordinator, 
     assert lecturer.text(".outcome b") == "Booked"
 
 
+def test_a_lecturers_open_form_does_not_cancel_meetings_that_were_added(site, lecturer, coordinator, room):
+    url = ask(lecturer, room, "Colloquium", repetir="semanal", ultimo="2026-09-02")
+    approve(coordinator, url)
+    lecturer.goto(url)
+    [booking] = site.rows("allocations", "--term", TERM, "--room", room)
+    site.run("change", booking["transaction_id"], "--until", "2026-09-16")
+    lecturer.select("Meetings to cancel", "All 2 remaining meetings")
+    lecturer.click("Cancel the chosen meetings")
+    assert "confirm again" in lecturer.text("[role=alert]")
+    lecturer.select("Meetings to cancel", "All 4 remaining meetings")
+    lecturer.click("Cancel the chosen meetings")
+    assert lecturer.text(".outcome b") == "Cancelled"
+
+
 def test_a_lecturer_cancels_one_future_meeting_or_all_but_no_past_one(site, lecturer, coordinator, room):
     url = ask(lecturer, room, "Seminar", repetir="semanal", ultimo="2026-09-16")
     approve(coordinator, url)
