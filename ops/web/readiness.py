@@ -28,6 +28,7 @@ from ops.web import sessions
 from ops.web.api.dispatcher import wants_event_stream
 from ops.web.api.problems import RETRY_AFTER_S, unavailable_error
 from ops.web.authentication import UserSessions
+from ops.web.chat import landing_page
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import access, log
 from ops.web.rooms.pages.bookings import new_request
@@ -47,7 +48,7 @@ _POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", public_timetable.PATH)
 _POLLED_PREFIXES: Final = (FEED_PATH, f"{public_timetable.PATH}/", f"/{CHAT}/")
 _UNPLANNED_FORMS: Final = (
     sessions.SIGN_IN, sessions.SIGN_OUT, sessions.LANGUAGE, access.PATH, access.TOKENS_PATH, calendars.PATH,
-    f"{log.PATH}/comprobar", new_request.PATH, new_request.HOLD_PATH, BOOKING_PATH,
+    f"{log.PATH}/comprobar", new_request.PATH, new_request.HOLD_PATH, BOOKING_PATH, landing_page.PATH,
 )  # fmt: skip
 """The forms that need no primary, or that leave the whole decision to it. All others need a current read model."""
 

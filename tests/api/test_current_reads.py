@@ -77,5 +77,6 @@ def test_interface_on_one_machine_says_that_it_is_behind_and_plans_no_change(api
             assert "This page may be outdated" in console.page("/solicitudes")
             assert other.call("DELETE", writer.path("art"), token=writer.token).status == 503
             assert console.post("/periodos/cerrar", periodo=writer.term).status == 503
+            assert console.post("/mensajes").status == 404, "not refused: the chat, absent here, has its own log"
             assert writer.last_seq() == last_seq
         wait_for(lambda: "Aulario-Unconfirmed-Since" not in other.call("GET", "/rooms").headers, "a current answer")

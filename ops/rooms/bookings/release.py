@@ -10,6 +10,7 @@ import click
 from es.errors import LogError
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ReleaseRequest
+from ops.log.log_source import LogOutdated
 from ops.log.most_recent_log import query_current_log
 from ops.rooms.correction_submission import (
     ENGLISH,
@@ -108,7 +109,12 @@ def release(
     """
     config, scope = current_configuration(cluster), limits.to_scope()
     require_valid_name("--reason", reason)
-    known = _look_up_transaction(transaction, faculty_id, cluster)
+    try:
+        known = _look_up_transaction(transaction, faculty_id, cluster)
+    except LogOutdated:
+        if room or release_needs_calendar(scope) or may_be_abbreviated(transaction):
+            raise
+        known = _LoggedTransaction(transaction)  # the primary decides the release of a whole booking alone
     is_retry = read_seq is not None
     # Only a cancellation depends on the booking: without further meetings, it becomes a release.
     if release_needs_calendar(scope):

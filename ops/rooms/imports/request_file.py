@@ -24,6 +24,7 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import Receipt
 from ops.log.committed_history import read_once_committed
+from ops.log.log_source import LogOutdated
 from ops.log.most_recent_log import query_current_log, query_longest_log
 from ops.rooms.imports.file_options import FileOptions
 from ops.rooms.imports.import_output import (
@@ -291,8 +292,15 @@ class _Terminal:
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
-        self._list_context = self._list_context._replace(history=_read_term_and_import_history(self.target)[1])
-        preview = self.preview(options, earlier)
+        try:
+            self._list_context = self._list_context._replace(history=_read_term_and_import_history(self.target)[1])
+            preview = self.preview(options, earlier)
+        except LogOutdated:  # the rows that were sent must still be reported
+            echo(
+                "could not plan the remaining rows: the log on this machine may be outdated; see aulario status",
+                err=True,
+            )
+            return None
         if preview is None:
             return None
         for row, earlier_row in zip(preview.rows, earlier.rows, strict=True):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import date
+from functools import partial
 
 import click
 
@@ -28,9 +29,10 @@ def parse_times_option(times_text: str | None, weeks: Weeks, cluster: ClusterOpt
         return ()
     if not _contains_dates(times_text, weeks):
         return restrict_to_weeks(parse_hours_option(times_text, weeks), weeks)
+    from ops.log.most_recent_log import query_longest_log
     from ops.rooms.options.term_dates import read_calendar
 
-    calendar = read_calendar(cluster, term)
+    calendar = read_calendar(cluster, term, partial(query_longest_log, quiet=True))  # the listing itself warns
     return resolve_dates(Requirements(dates=_parse_dates(times_text, calendar, needs_calendar=True)), calendar).times
 
 
