@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from pathlib import Path
 
@@ -26,9 +25,6 @@ from ops.terminal.output import JSON, TABLE, output_option, print_rows, printabl
 from ops.terminal.time_zone import local_datetime, warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
 from ops.web.api.token_command import parse_role, token
-
-NICENESS = 10
-"""Nice value of the web server, which gives the cluster's processes priority over it."""
 
 
 def create_sign_in_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
@@ -84,7 +80,6 @@ def web(
     directory = directory.absolute()
     config = load_configuration(directory, None)
     interface = local_web_interface(config, server)
-    os.nice(NICENESS)
     from nodes.process.parent_death import die_with_parent
     from ops.web.https import open_https_listener
     from ops.web.process import serve

@@ -42,8 +42,6 @@ def web(installed: Environment, reader: int, stdout: int) -> Iterator[str]:
 def test_installed_package_serves_the_web_pages(from_wheel: Environment) -> None:
     process = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", find_free_base_port())
     assert process.returncode == 0, process.stderr
-    # The web server lowers its priority, so on a busy machine it would take a minute to compile its modules.
-    assert from_wheel.run("python", "-c", "import ops.web.process").returncode == 0
     with web(from_wheel, *pty.openpty()) as link:
         signed_in(link)
         for file in ("static/live.js", "static/rooms/campus.js", "static/rooms/rooms.css"):

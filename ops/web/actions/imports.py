@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import threading
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -33,6 +34,7 @@ from ops.web.actions.import_archive import FileStore, ImportFile
 from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.uploads import FileReview
 from ops.web.authentication import SignedInUser
+from ops.web.background_priority import lower_priority
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.planner import Phase
@@ -257,6 +259,7 @@ def _dry_run(
     context: ListContext,
 ) -> Iterator[PlanningProgress | ListPreview]:
     """Yield the planner's progress at intervals, and finally the preview. Runs in a child process."""
+    lower_priority(os.getpid())
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     state = read_committed_state(config, history_head)
     progress = PlanningProgress()

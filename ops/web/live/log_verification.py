@@ -15,6 +15,7 @@ import ops
 from es.log.lmdb_log import has_log
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from ops.terminal.exit_codes import INTEGRITY, OK
+from ops.web.background_priority import lower_priority
 
 AGAIN_AFTER_S: Final = 600.0
 """A result older than this is refreshed when a page shows it."""
@@ -116,6 +117,7 @@ async def _run_verify(data_dir: Path) -> tuple[dict[str, Any], int]:
         stderr=asyncio.subprocess.DEVNULL,
         env={**os.environ, "PYTHONPATH": os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])},
     )
+    lower_priority(process.pid)
     try:
         async with asyncio.timeout(WITHIN_S):
             output, _ = await process.communicate()

@@ -88,18 +88,7 @@ def wait_for_recovery(machines):
 
 
 def _is_interface_ready(machines, machine):
-    if pid := _find_pid(machines, machine, "web"):
-        _use_normal_priority(pid)
     return (fetch_status(machines.config().server(machine).web_http) or {}).get("ready")
-
-
-def _use_normal_priority(pid):
-    """Undo a web interface's niceness. On a busy host it would answer little but 503, which leaves nothing to check."""
-    with suppress(OSError):
-        for thread in Path(f"/proc/{pid}/task").iterdir():
-            os.setpriority(os.PRIO_PROCESS, int(thread.name), os.getpriority(os.PRIO_PROCESS, 0))
-            for child in (thread / "children").read_text().split():
-                _use_normal_priority(child)
 
 
 FIRST_FAULTS = ((cut_off, "primary"), (freeze, "backup", "server"), (kill, "primary", "server"))
