@@ -95,7 +95,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "epoch of a beat ignored": SeededSchedule(FACULTIES, 0),
     "doubt forgotten": SeededSchedule(FACULTIES, 3),
     "programs saved last": SeededSchedule(FACULTIES, 171),
-    "expiry pushed to the oldest": SeededSchedule(FACULTIES, 37),
+    "expiry pushed to the oldest": SeededSchedule(FACULTIES, 2),
     "refusal of one attempt believed": SeededSchedule(FACULTIES, 2),
     "replaced disk counted": "replaced disk counted",
 }
