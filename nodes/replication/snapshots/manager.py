@@ -166,6 +166,7 @@ class SnapshotManager:
         if self._writer_process is not None:
             self._writer_process.kill()
             self._writer_process.communicate()
+            self._writer_process = None
 
     def _advance_to(self, seq: int) -> None:
         self._snapshot_seq, self._log_fallback_at_s = seq, None

@@ -114,7 +114,8 @@ def _without_unused_faculties(status: Mapping[str, Any]) -> tuple[Plain, list[Pl
     """Set apart the faculties that were never started. The verdict ignores them, but `--wait` waits for them."""
     used, unused = [], []
     for faculty in status["faculties"]:
-        if not faculty["alive"] and process_label(faculty) in status["observer"].get("never_started", ()):
+        is_port_unused = not faculty["alive"] and not faculty["foreign"]
+        if is_port_unused and process_label(faculty) in status["observer"].get("never_started", ()):
             unused.append(faculty)
         else:
             used.append(faculty)
