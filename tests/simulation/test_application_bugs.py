@@ -57,12 +57,17 @@ class ToPlainOmits(BuggyLedger):
         (DueRaises, "application: due of ledger failed"),
         (RestoreOmits, "snapshot: .* gives a different state"),
         (RestoreRaises, "snapshot: .* could not restore the state at event .*: ValueError"),
-        (ToPlainOmits, "I8: the state of b differs from a replay"),
     ],
 )
 def test_simulator_reports_each_kind_of_application_bug(machine, message):
     with pytest.raises(InvariantViolation, match=message):
         run(1, lambda: [machine()], LedgerLoad(1))
+
+
+def test_simulator_reports_a_snapshot_that_omits_state():
+    # With most seeds, a wrong read exposes the restored state before the final comparison does.
+    with pytest.raises(InvariantViolation, match=r"I8: the state of . differs from a replay"):
+        run(10, lambda: [ToPlainOmits()], LedgerLoad(1))
 
 
 @pytest.mark.parametrize("amount", [None, 1.5], ids=["decide raises", "float"])

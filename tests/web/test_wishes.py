@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from ops.services.imports.bulk_submit import AT_ONCE_MAX
+from nodes.rooms.client.request_lists import AT_ONCE_MAX
 from tests.web.client import Upload
 
 WISHES = """Facultad;Programa;Salones;Laboratorios;Puestos

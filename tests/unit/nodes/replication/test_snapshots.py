@@ -114,6 +114,7 @@ def test_snapshot_is_written_at_once_after_a_key_rotation(config: ClusterConfig,
     assert snapshots._writer_process is not None
     assert snapshots._writer_process.wait() == 0
     assert snapshots.state(log).seq == CREDITS - 1
+    snapshots.close()
 
 
 def test_damaged_snapshot_is_rejected_or_restores_the_same_state(log: LmdbLog, files: SnapshotFiles) -> None:
@@ -190,7 +191,7 @@ def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: Clust
     command = sys.executable, "-m", "nodes.replication.snapshots.writer_process"
     process = subprocess.run(command, input=job, capture_output=True, cwd=REPOSITORY, check=False)
     assert process.returncode == 1
-    assert f"at event {CREDITS - 1} (ledger 1) gives a different state" in process.stderr.decode()
+    assert f"at event {CREDITS - 1} (ledger 1) gives a different state" in process.stdout.decode()
     assert not files.path(state).exists()
 
 

@@ -37,7 +37,10 @@ def assert_refused(home, arguments, message):
     result = aulario(*arguments, cwd=home)
     assert result.returncode != 0
     assert message in " ".join(result.stderr.split())
-    assert files_in(home) == before
+    after = files_in(home)
+    changed = {path.name for path in before.keys() | after.keys() if before.get(path) != after.get(path)}
+    # A failed backup records its error, so that `status` can report it.
+    assert changed == ({"backup-status.json"} if arguments[0] == "backup" else set())
 
 
 def secrets_in(directory):

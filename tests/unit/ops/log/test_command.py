@@ -17,6 +17,7 @@ from nodes.replication.datadir import rebuild
 from ops.config.directory import config_in_force
 from ops.log.reader import open_log_readonly
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
+from tests.unit.ops.log.remote_host import move_to_another_machine
 
 
 def damage(directory: Path) -> None:
@@ -200,18 +201,16 @@ def test_data_dirs_and_cluster_option_are_mutually_exclusive(history: Path) -> N
 @pytest.fixture
 def one_machine(history: Path) -> Path:
     """Return the cluster directory on server a's machine, with server b on another host."""
-    toml = history / "aulario.toml"
-    config = config_in_force(history)
-    remote = config.server("b").requests.replace("127.0.0.1", "192.0.2.7")  # reserved for documentation (RFC 5737)
-    toml.write_text(toml.read_text().replace(config.server("b").requests, remote))
-    shutil.rmtree(history / "server-b")
+    move_to_another_machine(history, "b")
     return history
 
 
 @pytest.mark.slow
 def test_audit_checks_only_local_logs_in_a_multi_host_cluster(one_machine: Path) -> None:
     audit = aulario("audit", "check", "--dir", one_machine)
-    assert (audit.returncode, audit.stderr) == (0, "")
+    cause = "there is no web, operator or faculty key here with which to ask the primary"
+    warning = f"warning: the log on this machine may be outdated: {cause}\n"
+    assert (audit.returncode, audit.stderr) == (0, warning)
     assert audit.stdout.splitlines()[1:] == [
         "server-b: not on this machine",
         "server-b: no checkpoint here is signed with its allowed key",
@@ -237,9 +236,7 @@ def test_audit_reports_a_missing_local_log_in_a_multi_host_cluster(one_machine: 
 
 
 def test_audit_exits_3_on_a_machine_without_servers(one_machine: Path) -> None:
-    toml = one_machine / "aulario.toml"
-    shutil.rmtree(one_machine / "server-a")
-    toml.write_text(toml.read_text().replace(config_in_force(one_machine).server("a").requests, "tcp://192.0.2.8:5555"))
+    move_to_another_machine(one_machine, "a")
     audit = aulario("audit", "check", "--dir", one_machine)
     message = f"Error: no server of the cluster in {one_machine} is on this machine: server-a, server-b\n"
     assert (audit.returncode, audit.stdout, audit.stderr) == (3, "", message)
@@ -385,8 +382,11 @@ def test_events_stored_by_every_server_count_as_committed_after_a_crash(
 
     shorten(history / "server-b")
     code, findings, _ = checked_against(history, accepted)
-    assert (code, findings["compared_to_seq"]) == (4, findings["logs"][1]["events"])
+    assert (code, findings["compared_to_seq"]) == (0, findings["logs"][1]["events"]), "server a has the receipt's hash"
     assert aulario("allocations", "--dir", history, "-o", "json").stdout == ""
+
+    shorten(history / "server-a")
+    assert checked_against(history, accepted)[0] == 4
 
 
 @pytest.mark.slow

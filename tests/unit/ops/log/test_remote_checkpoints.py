@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import json
-import shutil
 
 import pytest
 
 from es.log.signed_checkpoint import sign
 from nodes.keys import principals
 from nodes.keys.secret_keys import load_secret
-from ops.config.directory import config_in_force
 from tests.unit.ops.command import aulario
+from tests.unit.ops.log.remote_host import move_to_another_machine
 from tests.unit.ops.log.test_verify import batches_of, keep, signed
 
 
@@ -23,9 +22,7 @@ def audit(history):
         checkpoint = signed(history, batch, "b").checkpoint._replace(**changes)
         seed = load_secret(history / "keys", principals.server(signer)).signing_seed
         keep(history / "server-a", sign(seed, checkpoint))
-        toml = history / "aulario.toml"
-        toml.write_text(toml.read_text().replace(config_in_force(history).server("b").requests, "tcp://192.0.2.7:5555"))
-        shutil.rmtree(history / "server-b")
+        move_to_another_machine(history, "b")
         text = aulario("audit", "check", "--dir", history)
         findings = json.loads(aulario("audit", "check", "--dir", history, "-o", "json").stdout)
         return text.returncode, text.stdout.splitlines()[2:], findings

@@ -50,7 +50,7 @@ def test_note_gives_options_or_a_command_that_shows_the_allocations(run, command
     advice = other_command[1] if other_command else f"{command} {re.search('(--.*) to see', note)[1]}"
     advised = run(advice)
     assert "Algebra" in advised.stdout and "A-1" in advised.stdout
-    assert "note" not in advised.stderr
+    assert "note: term" not in advised.stderr
 
 
 @pytest.mark.parametrize("command", ["room week", "room week --on 2026-10-05", "room week -o ics", "explain A-1"])

@@ -3,18 +3,17 @@ import asyncio
 import pytest
 
 from nodes.config.cluster import single_host_config
-from ops.web.actions.commands import AT_ONCE, CommandSender
+from ops.web.actions.commands import AT_ONCE, CommandSender, start_thread
 
 
 def test_commands_that_fail_free_their_slots(tmp_path):
-    def fail(_sockets):
+    def fail():
         raise OSError("too many open files")
 
     async def scenario():
         sender = CommandSender(single_host_config(tmp_path, cluster_id="campus", faculties=1), None, wait_s=30)
         for key in range(AT_ONCE + 1):
             with pytest.raises(OSError, match="too many open files"):
-                await sender._send_unless_in_flight(key, lambda: sender._start_thread(fail), lambda: None)
-        sender._zmq_context.term()
+                await sender._send_unless_in_flight(key, lambda: start_thread(fail), lambda: None)
 
     asyncio.run(scenario())

@@ -73,7 +73,7 @@ def test_log_page_filters_by_person(site, name, types):
 
 
 def test_request_page_explain_and_api_name_the_people(campus, site):
-    [explanation] = _find_and_explain(campus.history(), "algebra", today()).requests
+    [explanation] = _find_and_explain(campus.history(), "algebra", today(), None).requests
     for text in (site.text(f"/solicitudes/{explanation.lifecycle.number}"), " ".join(_explanation_lines(explanation))):
         assert all(name in text for name in ("Token sis", "Olga Núñez", "<root> (command line)"))
     assert [person["name"] for person in _explanation_json_fields(explanation)["people"]] == [
@@ -89,7 +89,7 @@ def test_history_has_no_nested_brackets(tmp_path):
     campus = AttributedCampus()
     with campus.acting_as(ROOT):
         campus.book("algebra", seats=15)
-    [explanation] = _find_and_explain(campus.history(), "algebra", today()).requests
+    [explanation] = _find_and_explain(campus.history(), "algebra", today(), None).requests
     text = Site(campus, tmp_path).text(f"/solicitudes/{explanation.lifecycle.number}")
     assert ", by <root> (command line)." in text
 
