@@ -436,16 +436,18 @@ def _bind(socket: Socket, endpoint: str) -> Socket:
     """Bind the socket, retrying briefly in case this process has only just released the endpoint."""
     socket.set(zmq.BACKLOG, LISTEN_BACKLOG)
     deadline_s = time.monotonic() + REBIND_WITHIN_S
-    while True:
-        try:
-            socket.bind(endpoint)
-        except zmq.ZMQError as error:
-            if error.errno == zmq.EADDRINUSE and time.monotonic() < deadline_s:
-                time.sleep(REBIND_PAUSE_S)
-                continue
-            socket.close()
-            raise BindFailed(f"cannot listen on {endpoint}: {error.strerror}") from None
-        return socket
+    try:
+        while True:
+            try:
+                socket.bind(endpoint)
+                return socket
+            except zmq.ZMQError as error:
+                if error.errno != zmq.EADDRINUSE or time.monotonic() >= deadline_s:
+                    raise BindFailed(f"cannot listen on {endpoint}: {error.strerror}") from None
+            time.sleep(REBIND_PAUSE_S)
+    except BaseException:  # an interrupt too: terminating the context would wait forever for an open socket
+        socket.close()
+        raise
 
 
 def _connect(socket: Socket, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:

@@ -83,6 +83,19 @@ def test_binding_a_port_in_use_raises_an_error_that_names_it(pool: SocketPool, b
         pool.make(bind, endpoint)
 
 
+def test_interrupt_while_waiting_for_a_port_closes_the_socket(pool, monkeypatch):
+    def interrupt(_seconds):
+        raise KeyboardInterrupt
+
+    endpoint = sockets.bound_endpoint(pool.make(BINDERS[0]))
+    socket = pool.make(lambda context, _: context.socket(zmq.ROUTER))
+    with monkeypatch.context() as patch:
+        patch.setattr(sockets.time, "sleep", interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            sockets._bind(socket, endpoint)
+    assert socket.closed
+
+
 @pytest.mark.parametrize("maker", [*BINDERS, *CONNECTORS], ids=lambda maker: str(maker.__name__))
 def test_every_socket_is_bounded_and_never_blocks(pool: SocketPool, maker: Maker) -> None:
     socket = pool.make(maker, ANY_PORT if maker in BINDERS else "tcp://127.0.0.1:9")
