@@ -59,6 +59,19 @@ def test_undo_leaves_a_later_import_running(site, running):
     assert later.send_row().status == ACCEPTED
 
 
+def test_undo_leaves_an_import_running_that_starts_just_before_the_stop(site, running, monkeypatch):
+    stop_import, later = UndoSender.stop_import, []
+
+    def start_another_import_first(*values):
+        later.append(RunningImport(site, running.term))
+        stop_import(*values)
+
+    monkeypatch.setattr(UndoSender, "stop_import", start_another_import_first)
+    site.browse(running.undo_path, language="en").click("Undo the import")
+    wait_for(lambda: not site.rows("undo-import", running.id, "--dry-run"), "the undo")
+    assert later[0].send_row().status == ACCEPTED
+
+
 def test_page_shows_progress_and_undoes_rows_that_follow_its_plan(site, running, check_look, monkeypatch):
     stop_import, may_stop = UndoSender.stop_import, Event()
     monkeypatch.setattr(UndoSender, "stop_import", lambda *values: may_stop.wait(110) and stop_import(*values))

@@ -48,7 +48,7 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
             return Refused(Result(transaction_id, commands.UNAVAILABLE, code, reason))
         return ReadResult(invalid_result(transaction_id, code, truncate_reason(reason)))
     success = Result(transaction_id, commands.ACCEPTED)
-    if record is None:
+    if record is None or _stops_superseded_import(state.directory, command):
         return ReadResult(success, state.directory.seq)
     return Accepted((event_of(record, command.actor, request_id_of(transaction_id)),), success)
 
@@ -167,6 +167,13 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
         return None
     may_log_digest = directory.format_level >= required_level(events.ImportStarted, version=2)
     return change if may_log_digest else change._replace(digest="")
+
+
+def _stops_superseded_import(directory: Directory, command: ChangeDirectory) -> bool:
+    """Return whether an undo's empty import arrives after a newer import, which it must not supersede."""
+    if not isinstance(command.change, events.ImportStarted) or command.attribution is None:
+        return False
+    return command.attribution.undone_import_id in directory.superseded_imports
 
 
 def _check_mail_position(directory: Directory, position: events.MailPositionSaved, now_us: int) -> None:
