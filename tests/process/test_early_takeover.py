@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 import time
 from contextlib import contextmanager
 
@@ -41,14 +42,13 @@ def epoch_causes(running):
 
 
 @pytest.mark.timing
-@pytest.mark.parametrize("security", ["curve", "none"])
-def test_backup_takes_over_from_a_killed_primary_without_a_timeout(tmp_path, security):
-    with settled_cluster(tmp_path, "--security", security) as running:
+@pytest.mark.parametrize(("security", "servers"), [("curve", 2), ("none", 2), ("curve", 3)])
+def test_backup_takes_over_from_a_killed_primary_without_a_timeout(tmp_path, security, servers):
+    with settled_cluster(tmp_path, "--security", security, "--servers", servers) as running:
         book(running)
         running.kill(running.active()["pid"])
         successor = running.active()["name"]
-        takeover = epochs(running)[-1]
-        assert takeover["cause"] == "failover"
+        [takeover] = [epoch for epoch in epochs(running) if epoch["cause"] == "failover"]
         assert takeover["silence_ms"] < GRACE_MS / 2
         log = (log_directory(running.directory) / f"server-{successor}.log").read_text()
         assert log.index("lost contact with the primary") < log.index("took over as primary")
@@ -60,6 +60,19 @@ def test_reset_connections_cause_no_failover(tmp_path):
             if not reset_connections(running.config):
                 pytest.skip("resetting connections needs root and ss (iproute2)")
             book(running)
+        assert "failover" not in epoch_causes(running)
+
+
+@pytest.mark.timing
+def test_reset_connections_cause_no_failover_while_the_primary_cannot_reconnect(tmp_path):
+    """A running primary reconnects too soon to show that a takeover needs a refused connection."""
+    with settled_cluster(tmp_path) as running:
+        running.kill(running.active()["pid"], signal.SIGSTOP)
+        if not reset_connections(running.config):
+            pytest.skip("resetting connections needs root and ss (iproute2)")
+        time.sleep(GRACE_MS / 4_000)
+        running.thaw()
+        book(running)
         assert "failover" not in epoch_causes(running)
 
 

@@ -567,6 +567,20 @@ def test_r7_read_needs_the_acknowledgement_of_a_later_beacon(primary: Driver) ->
     assert answers_by_waiter(primary) == {"read": 0}
 
 
+@pytest.mark.parametrize("kind", ["command", "position"])
+def test_r7_an_old_clock_reading_does_not_let_an_earlier_beacon_confirm_a_read(primary, kind):
+    earlier_stamp = primary.last_stamp
+    primary.now_us = earlier_stamp - 1  # stamps run ahead of the clock if several beacons share one reading
+    if kind == "command":
+        primary.submit("read", ReadTotal())
+    else:
+        primary.replica.read_position("read", primary.now)
+    primary.ack_beacon(sent_us=earlier_stamp)
+    assert primary.answers() == []
+    primary.ack_beacon()
+    assert list(answers_by_waiter(primary)) == ["read"]
+
+
 def test_r7_reads_that_arrive_during_a_round_trip_share_the_next_beacon(primary: Driver) -> None:
     for waiter in range(5):
         primary.submit(waiter, ReadTotal())

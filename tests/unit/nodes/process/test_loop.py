@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -143,10 +144,10 @@ PARENT = """
 import os, subprocess, sys
 child = subprocess.Popen(
     [sys.executable, "-c",
-     "import sys; from nodes.process.loop import die_with_parent; die_with_parent(int(sys.argv[1]));"
+     "import sys; from nodes.process.parent_death import die_with_parent; die_with_parent(int(sys.argv[1]));"
      "print('ready', flush=True); sys.stdin.read()", str(os.getpid())],
     stdin=int(sys.argv[1]), stdout=subprocess.PIPE)
-child.stdout.readline()
+assert child.stdout.readline().strip() == b"ready"
 print(child.pid, flush=True)
 os.kill(os.getpid(), 9)
 """
@@ -163,14 +164,11 @@ def test_child_dies_when_its_parent_is_killed() -> None:
         child_pid = int(parent.stdout.readline())
         assert parent.wait(WITHIN_S) == -signal.SIGKILL
     assert child_pid > 0
-    with pytest.raises(BrokenPipeError):  # the only reader is gone, or goes while we fill the pipe
-        _fill(held_write)
+    poller = select.poll()
+    poller.register(held_write, select.POLLERR)  # reported once the pipe's only reader has exited
+    has_exited = bool(poller.poll(WITHIN_S * 1_000))
     os.close(held_write)
-
-
-def _fill(descriptor: int) -> None:
-    while True:
-        os.write(descriptor, b"x" * 65_536)
+    assert has_exited
 
 
 def test_each_callback_in_a_turn_gets_a_fresh_clock_reading() -> None:
