@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cache
 from typing import Final
 
 from projections.rooms import commands
@@ -42,7 +43,7 @@ class ReplacementSearch:
         Return the steps that found no room for some meeting. Their result moves those meetings to None.
         """
         failed_steps = []
-        for step in sorted(self._unresolved_steps, key=self._step_sort_key):
+        for step in self._sorted_steps():
             if step.is_optional:
                 self._move_to_larger_room(step)
                 continue
@@ -51,11 +52,15 @@ class ReplacementSearch:
                 failed_steps.append(step)
         return failed_steps
 
-    def _step_sort_key(self, step: Step) -> tuple[bool, int]:
-        candidates = available_rooms(
-            self._catalog, self._free_rooms(step, step.move.times), replacement_requirements(self._catalog, step)
-        )
-        return step.is_optional, candidates.bit_count()
+    def _sorted_steps(self) -> list[Step]:
+        free_during = cache(self._scratch_occupancy.free_during)  # no room is taken while sorting
+
+        def sort_key(step: Step) -> tuple[bool, int]:
+            free_rooms = self._allowed_rooms(step, free_during(step.move.times, step.section.fit.times))
+            candidates = available_rooms(self._catalog, free_rooms, replacement_requirements(self._catalog, step))
+            return step.is_optional, candidates.bit_count()
+
+        return sorted(self._unresolved_steps, key=sort_key)
 
     def _move_to_larger_room(self, step: Step) -> None:
         """Move a section out of a room that has become too small, if one larger room is free for all its meetings."""

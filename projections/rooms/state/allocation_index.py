@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
 from projections.rooms.domain.meeting_times import Hours, weeks_in
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import Requirements
 
 
@@ -64,6 +65,11 @@ class AllocationIndex:
         self.by_program.setdefault(program, []).append(key)
         self.by_schedule.setdefault(schedule, {})[key] = rooms
 
+    def set_rooms(self, key: bytes, schedule: ScheduleKey, rooms: int) -> None:
+        """Update a moved allocation. Removing and adding it would search all the keys of its program."""
+        if schedule.hours:
+            self.by_schedule[schedule][key] = rooms
+
     def remove(self, key: bytes, program: tuple[int, int], schedule: ScheduleKey) -> None:
         if not schedule.hours:
             self.all_week.remove(key)
@@ -97,3 +103,16 @@ def merge_room_masks(masks: Iterable[int]) -> list[int]:
         twice |= once & mask
         once |= mask
     return [once, twice] if twice else [once]
+
+
+def merge_equal_times(entries: Iterable[tuple[int, Times]]) -> Iterator[tuple[int, Times]]:
+    """Merge (rooms, times) pairs with equal times, so that a timetable is updated once for all their rooms."""
+    rooms_by_times: dict[Times, int] = {}
+    for rooms, times in entries:
+        merged_rooms = rooms_by_times.get(times, 0)
+        if merged_rooms & rooms:  # a room's second entry must be checked and counted too
+            yield rooms, times
+        else:
+            rooms_by_times[times] = merged_rooms | rooms
+    for times, rooms in rooms_by_times.items():
+        yield rooms, times

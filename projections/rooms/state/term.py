@@ -23,7 +23,7 @@ from projections.rooms.domain.shared_rooms import translate_room_mask
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times, times_within_term
 from projections.rooms.domain.term_rules import TermRules
 from projections.rooms.domain.transaction_ids import has_digest, transaction_lookup_key
-from projections.rooms.state.allocation_index import AllocationIndex, merge_room_masks
+from projections.rooms.state.allocation_index import AllocationIndex, merge_equal_times, merge_room_masks
 from projections.rooms.state.last_changes import LastChanges
 from projections.rooms.state.owned_requests import OwnedRequests
 from projections.rooms.state.quota_usage import Pair
@@ -219,11 +219,15 @@ class Term:
             yield self.catalog.bits[room], times_within_term(self.calendar, times, split.is_weekly)
 
     def add_split_allocation(self, taker: TransactionKey, split: SplitAllocation) -> None:
-        self.split[taker] = split
-        for mask, times in self.occupied_by(split):
+        self._add_split_allocations({taker: split})
+
+    def _add_split_allocations(self, splits: Mapping[TransactionKey, SplitAllocation]) -> None:
+        self.split.update(splits)
+        for mask, times in merge_equal_times(chain.from_iterable(map(self.occupied_by, splits.values()))):
             self.timetable.take_during(mask, times)
             self.free &= ~mask
-        self._adjust_split_counters(split, 1)
+        for split in splits.values():
+            self._adjust_split_counters(split, 1)
 
     def remove_split_allocation(self, taker: TransactionKey) -> None:
         """Free the rooms that an allocation has for only some of its times, if there are any."""
@@ -381,8 +385,7 @@ class Term:
                 self.timetable.take(rooms.mask, rooms.hours)
             else:
                 self.confirmed |= rooms.mask
-        for transaction, split_allocation in (split or {}).items():
-            self.add_split_allocation(transaction, split_allocation)
+        self._add_split_allocations(split or {})
         for room, times in (closures or {}).items():
             self.add_closure(room, times)
         for _, rooms, transaction in changes:

@@ -131,11 +131,11 @@ class Timetable:
         """Return the rooms that are occupied at `times` by the entries that are not indexed."""
         occupied_rooms = 0
         for weeks, intervals in _dated_intervals(times.spans, self._boundaries):
-            for interval in intervals:
-                if interval in self._dated_rooms:
-                    for occupied_weeks, rooms in self._dated_rooms[interval].items():
+            for by_weeks in map(self._dated_rooms.get, intervals):
+                if by_weeks:
+                    for occupied_weeks in by_weeks:
                         if occupied_weeks & weeks:
-                            occupied_rooms |= rooms
+                            occupied_rooms |= by_weeks[occupied_weeks]
         return occupied_rooms
 
     def taken_throughout(self, span: Span) -> int:
@@ -169,8 +169,10 @@ class Timetable:
             self._split_intervals(new_boundaries)
         for weeks, intervals in _dated_intervals(times.spans, self._boundaries):
             for interval in intervals:
-                by_weeks = self._dated_rooms.setdefault(interval, {})
-                by_weeks[weeks] = by_weeks.get(weeks, 0) | rooms
+                try:
+                    self._dated_rooms[interval][weeks] |= rooms
+                except KeyError:
+                    self._dated_rooms.setdefault(interval, {})[weeks] = rooms
 
     def vacate_during(self, rooms: int, times: Times) -> int:
         """Remove what `take_during` added, and return those of its rooms that have no other allocation."""
@@ -193,6 +195,8 @@ class Timetable:
 
     def take(self, rooms: int, hours: Hours) -> None:
         """Add an allocation, asserting that none of its rooms is already occupied at these times (requirement A14)."""
+        if not rooms:
+            return
         if not self._is_indexed(hours):
             self.take_during(rooms, requested_times(self.calendar, hours))
             return
@@ -247,7 +251,7 @@ class Timetable:
 
     def vacate_rooms(self, rooms: int, hours: Hours) -> int:
         """Remove an allocation, and return those of its rooms that have no other allocation."""
-        if not rooms:  # an allocation without rooms has no entries after the timetable is rebuilt
+        if not rooms:
             return 0
         if not self._is_indexed(hours):
             return self.vacate_during(rooms, requested_times(self.calendar, hours))

@@ -411,13 +411,18 @@ class WriteModel:
                 split[transaction] = partial_rooms
             room_changes.append((unsplit_rooms(term, transaction, outcome), new_rooms, transaction))
             key = transaction_lookup_key(*transaction)
-            _remove_from_indexes(term, key, transaction[0], outcome)
-            if placements:
-                term.index.add(key, (transaction[0], outcome.program_id), schedule_of(requirements), new_rooms.mask)
-            if requirements != outcome.fit:
+            is_amended = requirements != outcome.fit
+            if placements and key in term.takers and not is_amended:
+                term.index.set_rooms(key, schedule_of(requirements), new_rooms.mask)
+            else:
+                _remove_from_indexes(term, key, transaction[0], outcome)
+                if placements:
+                    term.index.add(key, (transaction[0], outcome.program_id), schedule_of(requirements), new_rooms.mask)
+            if is_amended:
                 term.requested.setdefault(transaction, outcome.fit)  # a retry may still send the original values
+                outcome = outcome._replace(fit=requirements)
             selection = RoomSelection(*selection_of(term.catalog, placements))
-            self.sessions.replace(key, outcomes.pack_corrected(outcome._replace(fit=requirements), selection))
+            self.sessions.replace(key, outcomes.pack_corrected(outcome, selection))
             self._record_change(term, transaction, event, seq)
         closures = closures_after(record, term.catalog, term.closed_times)
         closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
