@@ -194,6 +194,8 @@ class Server:
         """Submit queued requests, write their events as one batch, run timers and send replies."""
         self._frontend_guard.admit(now)
         now = self.slow_commands.finish_commands(now)
+        if self.replica.node.is_disk_stalled(now.boot_us) and not self._log_writer.current_write_us():
+            self._on_log_written(now)  # the write ended during a slow command, and must not suppress the beacon (R9)
         if effects := self.replica.flush(now):
             self._execute_effects(effects, now)
         self._replica_due_us = self.replica.deadline(now)

@@ -35,6 +35,8 @@ def decide_slowly(machine, command, now_us):
         match mode, attempts[command.transaction_id]:
             case ("computes", 1) | ("hangs", 2):  # the client retries while the disk hangs
                 compute(SLOW_S)
+            case "queues", 1:
+                compute(1)
             case "loops", 1:
                 compute(8)
             case "blocks", 1:

@@ -3,11 +3,15 @@
 import json
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 import pytest
 
 from nodes.config.cluster import PROFILES
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import OPERATOR
+from nodes.rooms.wire.messages import DatesRequest
 from ops.cluster.launcher import running_cluster
 from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.config.directory import load_next_start_config, log_directory
@@ -50,6 +54,21 @@ def test_r9_a_computing_primary_keeps_its_role_and_logs_the_command(directory):
     logged = [json.loads(line) for line in lines if "slow command" in line][-1]
     assert logged["command"] == "SetTermDates"
     assert SLOW_S * 0.8 < logged["duration_ms"] / 1_000 < elapsed_s
+
+
+def test_r9_queued_slow_commands_do_not_add_up_to_a_failover(directory):
+    before, config = primary(directory), load_next_start_config(directory)
+    config = replace(config, timing=replace(config.timing, answer_ms=60_000))
+
+    def add_break(day):
+        pause = f"2027-04-{day}", f"2027-04-{day}", f"queues {before['pid']}"
+        request = DatesRequest(f"break-{day}", "queues", first="2027-02-01", last="2027-05-28", pauses=(pause,))
+        return Sender(config).send(request, OPERATOR)
+
+    with ThreadPoolExecutor(12) as pool:
+        assert all(answer.receipt for answer in pool.map(add_break, range(10, 22)))
+    after = primary(directory)
+    assert (after["pid"], after["epoch"]) == (before["pid"], before["epoch"])
 
 
 @pytest.mark.parametrize("mode", ["loops", "blocks", "hangs"])
