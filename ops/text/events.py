@@ -9,7 +9,7 @@ from ops.text.actors import actor_in_words
 from ops.text.dates import date_in_words, date_range_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import closure_updates_in_words
-from ops.text.reasons import SIGNED_OUT, translated_reason
+from ops.text.reasons import REVOKED, SIGNED_OUT, translated_reason
 from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
@@ -45,7 +45,8 @@ def build_event_row(
     actor = actor_in_words(history, event.seq, event.actor, translate)
     headline = event_in_words(event, history, translate)
     reason = event.body.get("reason") if event.request is None else history.steps_at(event.seq)[0].reason
-    reason = translated_reason(reason, translate) if reason and reason != SIGNED_OUT else ""
+    is_in_headline = event.type == "GrantsRevoked" and reason in (REVOKED, SIGNED_OUT)
+    reason = translated_reason(reason, translate) if reason and not is_in_headline else ""
     if event.type != "Corrected":
         return EventRow(event, actor, [headline, *_details_in_words(event, history, translate)], reason)
 

@@ -13,6 +13,7 @@ HOURS_CHANGED: Final = "its hours were changed"
 ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 IMPORT_UNDONE: Final = "the import was undone"
+REVOKED: Final = "revoked"
 SIGNED_OUT: Final = "signed out"
 OTHER_ROOM: Final = "approved with another room"
 _OWN_REASONS: Final = {

@@ -19,10 +19,10 @@ from nodes.keys.public_keys import KeysError, allowed_directory, file_name
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import FEED, FEED_PATH, LINK, AccessGrant, ChangeRejected, NoPrimary, hash_secret, now_us
+from ops.text.reasons import REVOKED
 from projections.rooms.directory.grants import grant_id_of
 from projections.rooms.domain.attribution import Attribution
 
-REVOKED: Final = "revoked"
 COMPROMISED: Final = "compromised"
 SESSION_PREFIX: Final = "session_"
 
