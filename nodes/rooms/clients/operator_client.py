@@ -35,7 +35,7 @@ from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.events import is_operator
 
 ROUND_US: Final = 1_000_000
-"""Length of one round of attempts. After it, reachable servers are retried on new connections.
+"""Length of one round of attempts. After it, reachable servers are asked again.
 
 A handshake and a commit take a few milliseconds, and a failover up to half a second. Only the first round may be
 shorter, because a request without enough time for a reply leaves the outcome unknown.
@@ -235,7 +235,7 @@ def _failure_reply(servers: Sequence[_ServerConnection], request: Request, elaps
 
 
 class _ServerConnection:
-    """The connection to one server, which is reopened for each retry of the request.
+    """The connection to one server, which is reopened if it is lost or the server does not reply.
 
     Until a connection is established, libzmq keeps retrying, which reveals whether the key is rejected. `answer` is the
     server's latest answer; all earlier ones were refusals.
@@ -276,7 +276,14 @@ class _ServerConnection:
         return self.is_refused and elapsed_us >= REFUSED_US
 
     def send_request(self) -> None:
-        """Send the request on a new connection, unless it is still queued or its reply may only be late."""
+        """Send the request, unless it is still queued or its reply may only be late."""
+        if self._is_open and self._is_answered:
+            self.monitor.read_connection_events()
+            # While the primary is slow, a handshake for each retry of each client would overload the backup.
+            if not self.monitor.was_cut_off:
+                self._is_answered, self._rounds_waited = False, 0
+                self.socket.send(self._payload, zmq.NOBLOCK)
+                return
         if self._is_open and not self._is_answered:
             if not self.monitor.was_let_in:
                 return

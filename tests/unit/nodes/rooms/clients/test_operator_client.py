@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 import zmq
@@ -333,3 +334,12 @@ def test_refusal_by_an_older_primary_names_the_cause(context: Context) -> None:
     with servers(a=[UNKNOWN_TYPE], b=[BACKUP]) as endpoints:
         answer = ask(context, endpoints, DATED_RELEASE, LONG_US).answer
     assert (answer.code, answer.reason.split(";")[0]) == ("BAD_FIELD", "the server is too old for this change")
+
+
+def test_refused_request_is_repeated_on_the_same_connection(context) -> None:
+    with (
+        patch.object(sockets, "connect_monitored_req", wraps=sockets.connect_monitored_req) as connect,
+        servers(a=[BACKUP] * 5 + [RELEASED]) as endpoints,
+    ):
+        assert ask(context, endpoints, RELEASE, LONG_US).answer == RELEASED
+    assert connect.call_count == 1
