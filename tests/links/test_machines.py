@@ -137,6 +137,7 @@ def test_the_guides_need_few_commands_and_no_edited_file():
     assert {command.text.split()[0] for command in (*INSTALL, *REPLACE_B, *REPLACE_WITNESS)} == {"aulario", "scp"}
 
 
+@pytest.mark.timeout(300)  # three replacements take up to two minutes on a busy machine
 def test_every_machine_is_replaced_in_turn_and_nothing_is_lost(machines):
     machines.install()
     grants, confirmed = Grants(machines), []

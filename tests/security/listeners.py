@@ -108,6 +108,7 @@ def listeners_of(running: RunningCluster) -> Mapping[str, Listener]:
 def activity_metrics(running: RunningCluster) -> Mapping[str, float]:
     """Return the message counters and log position of the active server, the witness and faculty 1."""
     http_addresses = (running.active()["http"], running.config.witness.http, running.config.faculty(1).http)
+    metrics(http_addresses[0])  # a new latency series is zero at its first scrape
     return {
         f"{http} {name}": value
         for http in http_addresses
