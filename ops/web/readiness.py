@@ -64,6 +64,9 @@ class ReadinessMiddleware:
         if scope["type"] == "lifespan" or scope["path"] == sessions.STATUS or scope["path"].startswith("/static/"):
             await self._app(scope, receive, send)
             return
+        if _plans_change(scope):
+            # Pages appear once one local log is read, so a form can arrive just before the other log is.
+            await self._follower.wait_until(lambda: not self._follower.is_starting())
         is_unconfirmed = is_refused = False
         if self._follower.positions.is_started:
             is_unconfirmed = not await self._confirm(scope)

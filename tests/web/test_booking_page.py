@@ -8,6 +8,7 @@ from itertools import count
 import pytest
 
 from ops.web.live.log_follower import LogFollower
+from ops.web.live.position_tracker import PositionTracker
 from tests.process.running_cluster import aulario
 
 SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
@@ -428,6 +429,22 @@ def test_unknown_booking_has_a_warning_while_the_log_is_being_read(browse, term,
     monkeypatch.setattr(LogFollower, "has_caught_up", lambda _: False)
     page.reload()
     assert "may be outdated" in page.text(".note.warning")
+
+
+def test_form_waits_for_the_last_local_log_to_be_read(book, term, monkeypatch):
+    page = book(term)
+    page.click("Edit the booking")
+    page.fill("Enrollment", "90")
+    has_waited, wait_until = [], LogFollower.wait_until
+
+    async def finish_reading(follower, *arguments):
+        has_waited.append(True)
+        await wait_until(follower, *arguments)
+
+    monkeypatch.setattr(LogFollower, "wait_until", finish_reading)
+    monkeypatch.setattr(LogFollower, "has_caught_up", lambda _: bool(has_waited))
+    monkeypatch.setattr(PositionTracker, "is_started", property(lambda _: bool(has_waited)))
+    assert page.submit().status == 200
 
 
 def preview_edit(page, _term):
