@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import smtplib
 import ssl
+import weakref
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from email.headerregistry import Address
@@ -92,6 +93,8 @@ class Relay:
                 self._smtp: smtplib.SMTP = smtplib.SMTP_SSL(host, int(port), timeout=TIMEOUT_S, context=context)
             else:
                 self._smtp = smtplib.SMTP(host, int(port), timeout=TIMEOUT_S)
+        # A cancelled caller cannot close the connection, because its thread may still be using it.
+        weakref.finalize(self, self._smtp.close).atexit = False
         try:
             with self._explain_errors():
                 self._start_session(context, password)
