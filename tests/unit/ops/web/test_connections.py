@@ -24,7 +24,7 @@ class Server:
         self._listener, self._tls = listener, tls
         self.writers, self.requests, self.may_answer = [], asyncio.Queue(), asyncio.Event()
         config = uvicorn.Config(self._app, log_config=None, interface="asgi3", timeout_keep_alive=1_000, ws="none")
-        self.limiter = connections.ConnectionLimiter(config=config, server_state=ServerState(), app_state={})
+        self.limiter = connections.HttpConnectionLimiter(config=config, server_state=ServerState(), app_state={})
         self.limiter.serve(listener, tls)
 
     async def _app(self, scope, receive, send):
