@@ -144,7 +144,7 @@ def link(directory: Path, principals: tuple[Principal, ...], name: str | None) -
             load_secret(config.keys, owner)  # raises, and names the missing file
     names = list(dict.fromkeys(map(str, principals)))
     for owner_text in names or [""]:
-        sessions.key_for_new_session(owner_text)  # raises if the key is not allowed
+        sessions.keys.key_for_new_session(owner_text)  # raises if the key is not allowed
     click.echo(create_sign_in_link(directory, config, "\n".join(names)))
 
 

@@ -167,7 +167,7 @@ def _build_apps(directory: Path, config: ClusterConfig, follower: LogFollower) -
 def _apply_settings(config: ClusterConfig, directory: Path, people: UserSessions, edited: ClusterConfig) -> None:
     if (edited.web.people, edited.mail) == (config.web.people, config.mail):
         return
-    people.set_proxy_users(edited.web.people)
+    people.roles.set_proxy_users(edited.web.people)
     config.adopt_reloadable_settings(edited)
     if is_run_by_up(directory):
         with suppress(OSError):  # a full disk must not keep a removed person in

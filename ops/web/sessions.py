@@ -96,7 +96,7 @@ class LoginRequiredMiddleware:
         log = self._user_sessions.grants.log
         if log.is_complete() or (person is not None and (person.grant is None or not log.is_active)):
             return False
-        return self._user_sessions.is_link_cookie(connection.cookies.get(cookie_name(connection), ""))
+        return self._user_sessions.links.is_link_cookie(connection.cookies.get(cookie_name(connection), ""))
 
     def _authenticate(self, connection: HTTPConnection) -> SignedInUser | None:
         name = connection.headers.get(USER_HEADER)

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from ops.web import authentication, process
+from ops.web import process
 from ops.web.api.handler_context import Call
+from ops.web.authentication import UserSessions, audit_trail
 from tests.api.test_web_interfaces import second_interface
 from tests.api.writing import writer as writer
 
@@ -18,7 +19,7 @@ BOOKING = {"program": "Art", "hours": ["MO 08:00-10:00"]}
 
 def test_booking_succeeds_although_the_audit_trail_cannot_grow(api, writer, monkeypatch, tmp_path, caplog):
     (tmp_path / "acts.jsonl").symlink_to("/dev/full")
-    monkeypatch.setattr(authentication, "web_directory", lambda _: tmp_path)
+    monkeypatch.setattr(audit_trail, "web_directory", lambda _: tmp_path)
     assert writer.request("art")["status"] == "ACCEPTED"
     assert "No space left on device" in caplog.text and "asked for rooms" in caplog.text
 
@@ -32,7 +33,7 @@ def test_audit_trail_keeps_no_part_of_a_line(tmp_path):
     resource.setrlimit(resource.RLIMIT_FSIZE, (size + 4, limits[1]))
     try:
         with pytest.raises(OSError, match="No space"):
-            authentication._append_line(path, "longer than four bytes")
+            audit_trail._append_line(path, "longer than four bytes")
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
     assert path.stat().st_size == size
@@ -61,7 +62,7 @@ def test_request_that_outlasts_the_shutdown_gets_503(api, writer, monkeypatch):
 
 
 def test_page_names_the_full_disk(api, monkeypatch):
-    monkeypatch.setattr(authentication.UserSessions, "sign_in", lambda *_: Path("/dev/full").write_text("session"))
+    monkeypatch.setattr(UserSessions, "sign_in", lambda *_: Path("/dev/full").write_text("session"))
     headers = {"Content-Type": "application/x-www-form-urlencoded", "Origin": api.url, "Accept-Language": "en"}
     with closing(api.connect()) as connection:
         connection.request("POST", "/entrar", "codigo=AAAA", headers)

@@ -47,7 +47,7 @@ def create_token(
             raise TokenRefused("access.bad_account")
     elif not _NAME.fullmatch(name):
         raise TokenRefused("tokens.bad_name", limit=NAME_CHARS_MAX)
-    keys = people.key_fingerprints_for(principals, creator)
+    keys = people.keys.key_fingerprints_for(principals, creator)
     secret = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)
     token = AccessGrant(TOKEN, hash_secret(secret), name, now_us(), keys, creator=creator.audit_name if creator else "")
     with people.grants.files.exclusive_lock():

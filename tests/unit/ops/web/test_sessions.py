@@ -60,7 +60,7 @@ def test_codes_and_cookies_in_the_released_format_stay_valid(people, tmp_path):
     (tmp_path / "web/codes").mkdir()
     (tmp_path / "web/codes" / sha256(b"0123456789ABCDEF").hexdigest()).write_text("auditor:local")
     assert people.user_for_cookie(people.sign_in("0123-4567-89ab-cdef")).identities == (principal("auditor:local"),)
-    _, fingerprint = people.key_for_new_session("operator:local")
+    _, fingerprint = people.keys.key_for_new_session("operator:local")
     restricted, unrestricted = (
         people.user_for_cookie(load_cookie_signer(tmp_path).dumps(["operator:local", fingerprint, flag]))
         for flag in (True, False)

@@ -1,0 +1,86 @@
+"""Internal: the signed-in person, whichever way they signed in."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, Principal, faculty
+from ops.cluster.grants.model import AccessGrant
+from projections.rooms.domain import term_rules
+from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
+
+
+class SignedInUser(NamedTuple):
+    """The holder of a `grant`, a console session tied to the key of `principal`, or a `name` from the proxy.
+
+    `code_hash` identifies the link that began a session. `proxy_entries` are the entries of `[web.people]` that
+    applied, so that an edit ends the person's open connections.
+    """
+
+    principal: Principal | None
+    fingerprint: str
+    identities: tuple[Principal, ...]
+    name: str | None = None
+    other_keys: tuple[tuple[Principal, str], ...] = ()
+    grant: AccessGrant | None = None
+    code_hash: str = ""
+    proxy_entries: tuple[tuple[Principal, ...], ...] = ()
+
+    @property
+    def audit_name(self) -> str:
+        """The name under which the person's actions are recorded."""
+        return self.name or (self.grant.name if self.grant else str(self.principal))
+
+    @property
+    def account(self) -> str:
+        """The person's full address in lower case. It is empty if their name is no address."""
+        name = self.grant.name if self.grant else self.name or ""
+        return term_rules.owner_of(name) if "@" in name else ""
+
+    @property
+    def grant_id(self) -> str | None:
+        """The id of the person's link or token. A console session and a proxy's user have none."""
+        return self.grant.id if self.grant else None
+
+    @property
+    def attribution(self) -> Attribution:
+        """How the log names this person."""
+        if self.grant is not None:
+            return Attribution(self.grant.name, self.grant.kind, self.grant.id)
+        return Attribution(self.audit_name, CONSOLE if self.name is None else PROXY)
+
+    @property
+    def operator(self) -> Principal | None:
+        """The operator that this person may act as, or None."""
+        return next((identity for identity in self.identities if identity.kind == "operator"), None)
+
+    @property
+    def is_requester(self) -> bool:
+        """Whether this person may only ask for rooms. A requester has no other role."""
+        return REQUESTER in self.identities
+
+    @property
+    def owner(self) -> str:
+        """The owner of a requester's bookings. It is empty for other people."""
+        return term_rules.owner_of(self.attribution.name) if self.is_requester else ""
+
+    @property
+    def role(self) -> str:
+        """The role in which a term's rules apply to this person."""
+        if self.is_requester:
+            return term_rules.REQUESTER_ROLE
+        return term_rules.OPERATOR_ROLE if self.operator else term_rules.FACULTY_ROLE
+
+    def actor_for_faculty(self, faculty_id: int) -> Principal | None:
+        """Return the identity with which to change a faculty's requests: an operator, the faculty, or None."""
+        return self.operator or (faculty(faculty_id) if self.may_act_as(faculty(faculty_id)) else None)
+
+    def may_act_as(self, identity: Principal) -> bool:
+        """Return whether this person may act as the identity `identity`.
+
+        A faculty-wide program key covers each program.
+        """
+        faculty_id = identity.name.partition("/")[0]
+        return identity in self.identities or (
+            identity.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.identities
+        )
