@@ -16,7 +16,7 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.term_calendar import Break, Occurrence, TermCalendar
 
 OPERATOR_ROLE: Final = "operator"
 FACULTY_ROLE: Final = "faculty"
@@ -113,8 +113,12 @@ class TermRules(NamedTuple):
     pending_max: int = 5
 
     @property
+    def is_published(self) -> bool:
+        return self.open_to != OPERATORS
+
+    @property
     def is_being_prepared(self) -> bool:
-        return self.open_to == OPERATORS
+        return not self.is_published
 
     def to_json_fields(self) -> dict[str, Any]:
         lists = {"request_rooms": list(self.request_rooms), "without_approval": list(self.without_approval)}
@@ -129,8 +133,8 @@ class TermRules(NamedTuple):
     def may_request(self, room: Room) -> bool:
         return not self.request_rooms or matches_any_name(room, self.request_rooms)
 
-    def needs_approval(self, room: Room, meeting_count: int) -> bool:
-        return meeting_count > 1 or not matches_any_name(room, self.without_approval)
+    def needs_approval(self, room: Room, meeting_count: int, is_in_break: bool = False) -> bool:
+        return is_in_break or meeting_count > 1 or not matches_any_name(room, self.without_approval)
 
     def with_renamed_rooms(self, new_ids: Mapping[str, str], catalog: Catalog) -> TermRules:
         """Replace the old ids of renamed rooms, except those that also name a building or label in `catalog`."""
@@ -180,6 +184,20 @@ def minutes_until(meeting: Occurrence, now: Moment) -> int:
     return (meeting.day - now.day).days * 24 * 60 + meeting.start - now.minute
 
 
+def has_begun(meeting: Occurrence, now: Moment) -> bool:
+    return minutes_until(meeting, now) <= 0
+
+
+def find_break(requirements: Requirements, calendar: TermCalendar | None) -> Break | None:
+    """Return the first break in which stored requirements have a meeting, or None."""
+    if calendar is None or not calendar.breaks:
+        return None
+    for meeting in requested_meetings(requirements, calendar).occurrences():
+        if term_break := calendar.break_on(meeting.day):
+            return term_break
+    return None
+
+
 def find_rule_violation(
     rules: TermRules | None,
     role: str,
@@ -187,15 +205,18 @@ def find_rule_violation(
     calendar: TermCalendar | None,
     now: Moment,
     room: Room | None = None,
+    breaks_need_approval: bool = True,
 ) -> RuleViolation | None:
     """Return the rule that a new booking would violate, or None. Raises InvalidDates.
 
     `room` is the room that a requester asks for. Only the primary checks the limits on the number of requests.
+    `breaks_need_approval` is false below format level 3.
     """
     rules = rules or TermRules()
     if rules.locks_past_for(role):
         requirements = starting_today(requirements, now.day)
-    meetings = requested_meetings(resolve_dates(requirements, calendar), calendar)
+    requirements = resolve_dates(requirements, calendar)
+    meetings = requested_meetings(requirements, calendar)
     violation = check_new_meetings(rules, role, meetings, now)
     if violation is not None or role != REQUESTER_ROLE or room is None:
         return violation
@@ -203,7 +224,8 @@ def find_rule_violation(
         return RuleViolation(ROOM_NOT_REQUESTABLE, {"room": room.id})
     occurrences = meetings.occurrences()
     is_short_notice = bool(occurrences) and minutes_until(occurrences[0], now) < 60 * rules.notice_hours
-    if is_short_notice and rules.needs_approval(room, len(occurrences)):
+    is_in_break = breaks_need_approval and find_break(requirements, calendar) is not None
+    if is_short_notice and rules.needs_approval(room, len(occurrences), is_in_break):
         return RuleViolation(NOTICE_TOO_SHORT, {"notice_hours": rules.notice_hours})
     return None
 
@@ -221,7 +243,7 @@ def check_new_meetings(rules: TermRules, role: str, meetings: DatedTimes, now: M
         return RuleViolation(TERM_NOT_OPEN, {"open_to": rules.open_to})
     first = _first_occurrence(meetings) if rules.locks_past_for(role) else None
     # A coordinator may still record today's earlier meetings.
-    if first and (first.day < now.day or (role == REQUESTER_ROLE and minutes_until(first, now) <= 0)):
+    if first and (first.day < now.day or (role == REQUESTER_ROLE and has_begun(first, now))):
         return RuleViolation(PAST_LOCKED, {"date": str(first.day)})
     if rules.hours and meetings.times - Times.of(rules.hours):
         return RuleViolation(OUTSIDE_HOURS, {"hours": hour_texts(rules.hours)})

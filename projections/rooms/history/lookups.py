@@ -55,6 +55,11 @@ class HistoryLookups(RoomOccupants):
         changes = reversed(self.rule_records.rules.get(term, ()))
         return next((rules for seq, rules in changes if at is None or seq <= at), None)
 
+    def is_published(self, term: str, at: int | None = None) -> bool:
+        """Return whether lecturers, visitors and feeds see a term."""
+        rules = self.rules(term, at)
+        return rules is None or rules.is_published
+
     @property
     def owners(self) -> Collection[str]:
         """The requesters who have asked for a room, as `term_rules.owner_of` names them."""

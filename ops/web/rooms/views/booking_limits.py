@@ -6,15 +6,18 @@ from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from typing import Final, NamedTuple
 
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
 from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.term_calendar import Break, TermCalendar
 from projections.rooms.domain.term_rules import (
     REQUESTER_ROLE,
     RuleViolation,
     TermRules,
+    find_break,
     find_rule_violation,
 )
 from projections.rooms.history.store import RequestHistory
@@ -29,6 +32,11 @@ class BookingLimits(NamedTuple):
     rules: TermRules | None
     role: str
     now: datetime
+    breaks_need_approval: bool = True
+
+    @classmethod
+    def of(cls, history: RequestHistory, term: str, role: str, now: datetime) -> BookingLimits:
+        return cls(history.rules(term), role, now, history.directory.format_level >= POSITIONS_LEVEL)
 
     @property
     def is_for_requester(self) -> bool:
@@ -41,11 +49,21 @@ class BookingLimits(NamedTuple):
     def find_violation(
         self, requirements: Requirements, calendar: TermCalendar, room: Room | None = None
     ) -> RuleViolation | None:
-        moment = Moment(self.now.date(), 60 * self.now.hour + self.now.minute)
-        return find_rule_violation(self.rules, self.role, requirements, calendar, moment, room)
+        moment = Moment.of(self.now)
+        return find_rule_violation(
+            self.rules, self.role, requirements, calendar, moment, room, self.breaks_need_approval
+        )
 
-    def needs_approval(self, room: Room, meeting_count: int) -> bool:
-        return self.is_for_requester and self.rules is not None and self.rules.needs_approval(room, meeting_count)
+    def find_break(self, requirements: Requirements, calendar: TermCalendar) -> Break | None:
+        """Return the break because of which a new request needs approval, or None. Raises InvalidDates."""
+        if not self.is_for_requester or not self.breaks_need_approval:
+            return None
+        return find_break(resolve_dates(requirements, calendar), calendar)
+
+    def needs_approval(self, room: Room, meeting_count: int, is_in_break: bool = False) -> bool:
+        if not self.is_for_requester or self.rules is None:
+            return False
+        return self.rules.needs_approval(room, meeting_count, is_in_break)
 
     def allowed_rooms(self, rooms: Sequence[Room], requirements: Requirements, calendar: TermCalendar) -> list[Room]:
         """Return the rooms that the rules allow for a new booking."""
@@ -109,4 +127,4 @@ class BookingLimits(NamedTuple):
 
 def terms_being_prepared(history: RequestHistory) -> set[str]:
     """Return the terms that visitors and requesters do not see."""
-    return {term for term in history.terms if (rules := history.rules(term)) and rules.is_being_prepared}
+    return {term for term in history.terms if not history.is_published(term)}

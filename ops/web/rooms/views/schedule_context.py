@@ -96,7 +96,7 @@ def schedule_context(
                 day -= timedelta(weeks=1)
     schedule = DatedSchedule(history, term, map_builder.catalog(term), calendar, now.date(), hidden_terms)
     is_open = term not in history.terms or history.terms[term].closed_seq is None
-    limits = BookingLimits(history.rules(term), audience.role, now)
+    limits = BookingLimits.of(history, term, audience.role, now)
     builder = BlockBuilder(schedule, audience, translate, now, is_open, limits)
     is_implied = term == map_builder.terms_for_date(day)[0] == map_builder.terms_for_date(now.date())[0]
     extent = _fit_to_opening_hours(grid_extent_for(map_builder.grid_extent(term)), limits)

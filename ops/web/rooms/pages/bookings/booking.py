@@ -67,7 +67,7 @@ def build_routes(
         return candidates[0]
 
     def limits_for(request: Request, term: str) -> BookingLimits:
-        return BookingLimits(history.rules(term), signed_in_user(request).role, now())
+        return BookingLimits.of(history, term, signed_in_user(request).role, now())
 
     def takes_requests(request: Request, term: str) -> bool:
         calendar = map_builder.calendar(term)
