@@ -26,6 +26,8 @@ OPERATOR: Final = Principal("operator", "local")
 REQUESTER: Final = Principal("requester")
 """The role of a person who may only ask for rooms. It has no key, so it is not among KINDS."""
 
+PERSON_ROLE_KINDS: Final = ("operator", "auditor", "faculty", "program", REQUESTER.kind)
+
 
 def principal(text: str) -> Principal:
     """Parse a principal of this application. Raises ValueError."""

@@ -26,7 +26,10 @@ KINDS: Final = {
     ),
     "rules": ("TermRulesSet",),
     "names": ("FacultiesAdded", "FacultyRegistered", "ProgramRegistered", "ProgramAliased"),
-    "access": ("GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked"),
+    "access": (
+        "GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked", "RolesAssigned", "PersonRemoved", "SubjectBound",
+        "BindingCleared", "AllBindingsCleared", "SessionKeyRevoked",
+    ),
     "cluster": (
         "EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised",
         "MailPositionSaved", "DirectoryActivated", "FormatLevelRaised",

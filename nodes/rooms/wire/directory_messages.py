@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from es.name_validation import TEXT_CHARS_MAX
+from nodes.rooms.principals import PERSON_ROLE_KINDS, principal
 from nodes.rooms.wire.field_types import ATTRIBUTION, ID, NUMBER
 from nodes.rooms.wire.fields import (
     BOOL,
@@ -35,6 +36,7 @@ from projections.rooms.directory.grants import (
     Grant,
     grant_id_of,
 )
+from projections.rooms.domain.accounts import ACCOUNT_RULE, is_account
 from projections.rooms.domain.limits import Quotas
 
 FACULTIES_AT_ONCE_MAX: Final = 250
@@ -63,6 +65,16 @@ def _check_grant(grant: Grant, _fields: Mapping[str, Any]) -> None:
         raise FieldError("alcance", "must be empty for a feed, and only for a feed")
 
 
+def _read_role(value: Any) -> str:
+    role = principal(NAME.read(value))
+    if role.kind not in PERSON_ROLE_KINDS:
+        raise ValueError(f"must start with one of {', '.join(PERSON_ROLE_KINDS)}")
+    return str(role)
+
+
+_ACCOUNT: Final = Field(
+    "cuenta", "account", validated_type("text", ACCOUNT_RULE, lambda value: type(value) is str and is_account(value))
+)
 _GRANT_ID: Final = _hex_type(ID_LENGTH)
 _HASH: Final = _hex_type(64)
 _KIND: Final = validated_type("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
@@ -141,6 +153,24 @@ _CHANGES: Final = (
         Field("aplazados", "deferred", _RECIPIENTS, ()),
         Field("terminado", "is_finished", BOOL, False),
     ),
+    declare_message(
+        events.RolesAssigned,
+        "persona",
+        _ACCOUNT,
+        Field("roles", "roles", FieldType(list_reader(_read_role, "role", 0, SCOPE_MAX), list)),
+    ),
+    declare_message(
+        events.PersonRemoved,
+        "retirar",
+        _ACCOUNT,
+        Field(
+            "conserva", "kept_grant_ids", FieldType(list_reader(_GRANT_ID.read, "id", 0, REVOKED_AT_ONCE_MAX), list), ()
+        ),
+    ),
+    declare_message(events.SubjectBound, "vincular", _ACCOUNT, Field("sujeto", "subject_hash", _HASH)),
+    declare_message(events.BindingCleared, "desvincular", _ACCOUNT),
+    declare_message(events.AllBindingsCleared, "desvincular_todos"),
+    declare_message(events.SessionKeyRevoked, "revocar_sesiones", Field("huella", "digest", NAME)),
 )
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}
 _SCHEMA_BY_TYPE: Final = {schema.kind: schema for schema in _CHANGES}

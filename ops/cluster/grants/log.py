@@ -92,7 +92,7 @@ class GrantLog:
             subject=grant.subject,
             redeemed_us=grant.used_us or 0,
         )
-        return self._send_change_to_primary(events.GrantCreated(logged), by)
+        return self.send_change(events.GrantCreated(logged), by)
 
     def redeem_link(self, link: AccessGrant) -> bool:
         """Log the session of a link that has `used_us` and `session_hash`. Return False if it has another session.
@@ -101,7 +101,7 @@ class GrantLog:
         """
         try:
             change = events.LinkRedeemed(link.id, link.session_hash, link.expires_us)
-            is_answered = self._send_change_to_primary(change, Attribution(link.name, link.kind))
+            is_answered = self.send_change(change, Attribution(link.name, link.kind))
         except ChangeRejected:
             return False
         if not is_answered:
@@ -111,14 +111,14 @@ class GrantLog:
     def revoke(self, grant_ids: Sequence[str], reason: str, by: Attribution | None = None) -> bool:
         for start in range(0, len(grant_ids), grants.REVOKED_AT_ONCE_MAX):
             chunk = tuple(grant_ids[start : start + grants.REVOKED_AT_ONCE_MAX])
-            if not self._send_change_to_primary(events.GrantsRevoked(chunk, reason), by):
+            if not self.send_change(events.GrantsRevoked(chunk, reason), by):
                 return False
         return True
 
     def revoke_key(self, owner: Principal, fingerprint: str) -> bool:
-        return self._send_change_to_primary(events.KeyRevoked(str(owner), fingerprint), None)
+        return self.send_change(events.KeyRevoked(str(owner), fingerprint), None)
 
-    def _send_change_to_primary(self, change: events.DirectoryChange, by: Attribution | None) -> bool:
+    def send_change(self, change: events.DirectoryChange, by: Attribution | None = None) -> bool:
         config, key = self._config, principals.web(self._machine_name)
         if config.security == CURVE and not has_secret(config.keys, key):
             key = OPERATOR

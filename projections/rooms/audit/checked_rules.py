@@ -144,8 +144,9 @@ class CheckedRules:
                 yield "is confirmed by its requester, although it needs approval"
         elif kind is events.Confirmed or kind is events.Rejected:
             self._open_by_owner[owner or ""].discard(transaction)
-            is_closure = event.stamp.role == "operator" and event.stamp.cause == "room_closed"
-            if not (is_requester or is_closure or event.is_coordinator):
+            # An operator ends a request by closing its room or by removing its owner.
+            is_side_effect = event.stamp.role == "operator" and event.stamp.cause in ("room_closed", "withdrawn")
+            if not (is_requester or is_side_effect or event.is_coordinator):
                 yield "is answered by a program"
             if after is not None and min(self._minutes_until_meetings(event, after), default=1) <= 0:
                 yield "is approved although it has begun"

@@ -1,7 +1,7 @@
-"""Check the grant and the import that a command names, and record them in its events.
+"""Check the grant or person and the import that a command names, and record them in its events.
 
 The server has already checked that the command's role may send it (`nodes.rooms.permissions`). What remains is whether
-the grant has that role, which only the primary knows for certain: a web interface may not have seen a revocation yet.
+the grant or person has that role, which only the primary knows for certain: a web interface may be behind.
 """
 
 from __future__ import annotations
@@ -17,13 +17,18 @@ from projections.rooms.directory.commands import (
     INVALID_GRANT,
     NOT_ACTIVATED,
     NOT_ACTIVATED_REASON,
+    REMOVED_REASON,
     SUPERSEDED,
     ChangeDirectory,
 )
-from projections.rooms.directory.events import GrantsRevoked, ImportStarted
+from projections.rooms.directory.events import GrantCreated, GrantsRevoked, ImportStarted, SubjectBound
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
+from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
-from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.accounts import account_of
+from projections.rooms.domain.attribution import OIDC, PROXY, Attribution
+from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from projections.rooms.event_encoding import with_attribution
 from projections.rooms.events import is_operator
 
@@ -35,6 +40,8 @@ def decide_attributed(
 ) -> Decision:
     """Decide a command that has an attribution. A refused grant gets no other answer, not even that of a retry."""
     attribution: Attribution = command.attribution
+    if attribution.via == OIDC and directory.format_level < POSITIONS_LEVEL:
+        return refuse_command(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     if not directory.is_active:  # older servers may still run, so the attribution is not logged
         if attribution.grant_id:
             return refuse_command(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
@@ -48,6 +55,13 @@ def decide_attributed(
         if not _is_within_scope(grant, attribution.role, command):
             return refuse_command(command, FORBIDDEN, f"the {grant.kind} of {grant.name} does not allow this request")
         attribution = attribution._replace(name=grant.name, via=grant.kind)
+    elif attribution.via in (PROXY, OIDC):  # never the console or a command, so that nobody can lock everyone out
+        person = directory.person(attribution.name)
+        if person.is_blocked:
+            return refuse_command(command, INVALID_GRANT, REMOVED_REASON)
+        # Without logged roles, the web interface's configuration decides.
+        if person.roles and not _is_within_roles(directory, person, attribution.role, command):
+            return refuse_command(command, FORBIDDEN, f"the roles of {person.account} do not allow this request")
     decision = decide(command, now_us)
     if not isinstance(decision, Accepted):
         return decision
@@ -85,6 +99,28 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
         return True
     # Whoever may act for all programs of a faculty may request rooms for it, but may not change its bookings.
     return isinstance(command, Reserve | Answer) and f"program:{faculty_id}/*" in grant.principals
+
+
+def _is_within_roles(directory: Directory, person: Person, role: str, command: Any) -> bool:
+    if person.is_operator:
+        return True
+    if not isinstance(command, ChangeDirectory):
+        if role in (*person.roles, REQUESTER_ROLE):  # staff may teach too
+            return True
+        return isinstance(command, Reserve | Answer) and f"program:{role.removeprefix('faculty:')}/*" in person.roles
+    match change := command.change:
+        case SubjectBound():
+            return change.account == person.account
+        case ImportStarted():
+            return role in person.roles or all(f"program:{each}/*" in person.roles for each in change.faculty_ids)
+        case GrantCreated():
+            grant = change.grant
+            is_own = account_of(grant.creator) == person.account
+            return is_own and grant.kind != LINK and set(grant.principals) <= set(person.roles) - {REQUESTER_ROLE}
+        case GrantsRevoked():
+            grants = [directory.grants[each] for each in change.grant_ids if each in directory.grants]
+            return all(person.account in (account_of(grant.name), account_of(grant.creator)) for grant in grants)
+    return False
 
 
 def refuse_command(command: Any, code: str, reason: str) -> ReadResult:

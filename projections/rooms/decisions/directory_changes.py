@@ -6,28 +6,31 @@ checked when the message is decoded.
 
 from __future__ import annotations
 
-from es.machine import Accepted, Decision, ReadResult, Refused
+from es.limits import DECISION_EVENTS_MAX
+from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from projections.rooms import commands
 from projections.rooms.commands import Result
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
-from projections.rooms.decisions.results import invalid_result, not_activated_result
+from projections.rooms.decisions.results import invalid_result, not_activated_result, rejection_event
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import (
     INVALID_GRANT,
     NOT_ACTIVATED,
     NOT_ACTIVATED_REASON,
+    REMOVED_REASON,
     SUPERSEDED,
     ChangeDirectory,
 )
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
+from projections.rooms.directory.people import PEOPLE_MAX, Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.term_rules import REQUESTER_ROLE
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, REQUESTER_ROLE, WITHDRAWN, Rejection
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.event_encoding import event_of
+from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -50,7 +53,9 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
     success = Result(transaction_id, commands.ACCEPTED)
     if record is None or _stops_superseded_import(state.directory, command):
         return ReadResult(success, state.directory.seq)
-    return Accepted((event_of(record, command.actor, request_id_of(transaction_id)),), success)
+    event = event_of(record, command.actor, request_id_of(transaction_id))
+    withdrawals = _withdraw_requests(state, record.account) if isinstance(record, events.PersonRemoved) else []
+    return Accepted((event, *withdrawals), success)
 
 
 def _build_change_event(
@@ -85,6 +90,52 @@ def _build_change_event(
         case events.MailPositionSaved():
             _check_mail_position(directory, change, now_us)
             return change  # even an equal position is logged, because it renews the lease
+        case events.RolesAssigned():
+            person, roles = _find_or_admit_person(directory, change.account), tuple(sorted(set(change.roles)))
+            return change._replace(roles=roles) if person.is_blocked or roles != person.roles else None
+        case events.PersonRemoved():
+            return _remove_person(state, change)
+        case events.SubjectBound():
+            return _bind_subject(directory, change)
+        case events.BindingCleared():
+            return change if directory.person(change.account).subject_hash else None
+        case events.AllBindingsCleared():
+            return change if any(person.subject_hash for person in directory.people.values()) else None
+        case events.SessionKeyRevoked():
+            return None if change.digest in directory.revoked_session_keys else change
+
+
+def _find_or_admit_person(directory: Directory, account: str) -> Person:
+    if account not in directory.people and len(directory.people) >= PEOPLE_MAX:
+        raise _InvalidChange(commands.LIMIT_REACHED, f"lifetime limit of {PEOPLE_MAX} people reached; use a link")
+    return directory.person(account)
+
+
+def _remove_person(state: WriteModel, change: events.PersonRemoved) -> events.PersonRemoved | None:
+    if not _find_or_admit_person(state.directory, change.account).is_blocked:
+        return change
+    has_leftovers = state.directory.grants_ended_by(change) or _withdraw_requests(state, change.account)
+    return change if has_leftovers else None
+
+
+def _withdraw_requests(state: WriteModel, account: str) -> list[Event]:
+    """Return the events that withdraw a person's pending requests, as many as fit beside the removal."""
+    withdrawals = []
+    for _, term in sorted(state.terms_with_rules.items()):
+        for key, _request in term.requests.of_owner(account):
+            if (hold := state.holds.find(*key)) is not None:
+                withdrawals.append(with_stamp(rejection_event(hold, Rejection(WITHDRAWN)), role=OPERATOR_ROLE))
+    return withdrawals[: DECISION_EVENTS_MAX - 1]
+
+
+def _bind_subject(directory: Directory, change: events.SubjectBound) -> events.SubjectBound | None:
+    person = _find_or_admit_person(directory, change.account)
+    if person.is_blocked:
+        raise _InvalidChange(INVALID_GRANT, REMOVED_REASON)
+    if person.subject_hash not in ("", change.subject_hash):
+        reason = "the account is bound to another user of the identity provider; ask an operator to clear the binding"
+        raise _InvalidChange(commands.CONFLICT, reason)
+    return None if person.subject_hash else change
 
 
 def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
@@ -96,6 +147,10 @@ def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.Gra
         if existing.secret_hash != grant.secret_hash:
             raise _InvalidChange(commands.CONFLICT, "another grant has the same id; try again with a new secret")
         return None
+    # A grant from a file may predate the removal of its holder or creator.
+    for name in (grant.name, grant.creator):
+        if directory.person(name).is_blocked:
+            raise _InvalidChange(INVALID_GRANT, f"{name} was removed; add this person again first")
     if grant.is_expired(now_us):
         raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} has expired; create a new one")
     # A grant that is copied from a file may depend on a key that was revoked in the meantime.

@@ -1,1 +1,1 @@
-"""The directory: the grants, added faculties and shared settings that every machine reads from the replicated log."""
+"""The directory: the people, grants, added faculties and shared settings that every machine reads from the log."""

@@ -13,7 +13,9 @@ NOT_ACTIVATED: Final = "NOT_ACTIVATED"
 NOT_ACTIVATED_REASON: Final = "the upgrade of this cluster is not finished; run `aulario upgrade finish`"
 
 INVALID_GRANT: Final = "INVALID_GRANT"
-"""The grant that the command names is unknown, expired or revoked, or is a link that was already used."""
+"""The grant that the command names is unknown, expired, revoked or a used link, or its person was removed."""
+
+REMOVED_REASON: Final = "this person was removed; an operator must add them again"
 
 SUPERSEDED: Final = "SUPERSEDED"
 """The command belongs to an import that a later one has superseded."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple, get_args
 
-from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL, POSITIONS_LEVEL
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.event_declarations import event_type
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -105,6 +105,52 @@ class MailPositionSaved(NamedTuple):
 MAIL_DEFERRED_MAX: Final = 20
 
 
+@event_type(levels=(POSITIONS_LEVEL,))
+class RolesAssigned(NamedTuple):
+    """A person has exactly these roles, and is not blocked. Without any, the configuration decides again."""
+
+    account: str
+    roles: tuple[str, ...]
+
+
+@event_type(levels=(POSITIONS_LEVEL,))
+class PersonRemoved(NamedTuple):
+    """A person was blocked, and lost their roles, sessions and grants (`people.ends_with_removal`).
+
+    `kept_grant_ids` are grants that they created for others, and that stay valid.
+    """
+
+    account: str
+    kept_grant_ids: tuple[str, ...] = ()
+
+
+@event_type(levels=(POSITIONS_LEVEL,))
+class SubjectBound(NamedTuple):
+    """An account was bound to one user of the identity provider, because its address may be reassigned later."""
+
+    account: str
+    subject_hash: str
+
+
+@event_type(levels=(POSITIONS_LEVEL,))
+class BindingCleared(NamedTuple):
+    """An account may be bound to another subject."""
+
+    account: str
+
+
+@event_type(levels=(POSITIONS_LEVEL,))
+class AllBindingsCleared(NamedTuple):
+    """Every account may be bound to another subject, as a new identity provider requires."""
+
+
+@event_type(levels=(POSITIONS_LEVEL,))
+class SessionKeyRevoked(NamedTuple):
+    """Session cookies that are signed with the key with this digest are no longer valid."""
+
+    digest: str
+
+
 @event_type(levels=(DIRECTORY_LEVEL,), is_attributed=False)
 class ProgramAliased(NamedTuple):
     """A faculty process chose the id `alias` for a program that the log knows as `program_id`."""
@@ -125,6 +171,12 @@ DirectoryChange = (
     | CurrentTermChosen
     | ImportStarted
     | MailPositionSaved
+    | RolesAssigned
+    | PersonRemoved
+    | SubjectBound
+    | BindingCleared
+    | AllBindingsCleared
+    | SessionKeyRevoked
 )
 DirectoryEvent = DirectoryChange | ProgramAliased
 
@@ -146,4 +198,5 @@ def public_fields(record: DirectoryEvent) -> dict[str, Any]:
             "expires_us": grant.expires_us,
         }
     # `zip` leaves out the added fields that an older event lacks.
-    return {name: value for name, value in zip(record._fields, record, strict=False) if name != "session_hash"}
+    fields = zip(record._fields, record, strict=False)
+    return {name: value for name, value in fields if name not in ("session_hash", "subject_hash")}

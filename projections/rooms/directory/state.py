@@ -9,13 +9,15 @@ from es.codec import Plain
 from projections.rooms.directory import events
 from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, require_known_level
 from projections.rooms.directory.grants import LINK, Grant
+from projections.rooms.directory.people import Person, ends_with_removal
+from projections.rooms.domain.accounts import account_of
 
 SUPERSEDED_IMPORTS_MAX: Final = 10_000
 """The number of superseded imports that are remembered. An import that is older than these has long ended."""
 
 
 class Directory:
-    """The grants, added faculties and shared settings after all events so far. Only `apply` modifies it."""
+    """The people, grants, added faculties and shared settings after all events so far. Only `apply` modifies it."""
 
     def __init__(self) -> None:
         self.seq = 0
@@ -40,11 +42,30 @@ class Directory:
         self.mail_position: events.MailPositionSaved | None = None
         self.mail_lease_end_us = 0
         """The log time from which another web interface may take over the mail."""
+        self.people: dict[str, Person] = {}
+        """Everyone who ever had a role, a block or a binding, by account."""
+        self.revoked_session_keys: set[str] = set()
 
     @property
     def is_active(self) -> bool:
         """Whether the format level allows the directory."""
         return self.format_level >= DIRECTORY_LEVEL
+
+    def person(self, name: str) -> Person:
+        """Return the person with this address, in any case. An unlisted name has no roles, block or binding."""
+        account = account_of(name)
+        return self.people.get(account) or Person(account)
+
+    def list_people(self) -> list[Person]:
+        """Return the people, sorted by account."""
+        return sorted(self.people.values())
+
+    def coordinators_of(self, faculty_id: int) -> list[str]:
+        role = f"faculty:{faculty_id}"
+        return [person.account for person in self.list_people() if role in person.roles]
+
+    def operators(self) -> list[str]:
+        return [person.account for person in self.list_people() if person.is_operator]
 
     def apply(self, record: events.DirectoryEvent, seq: int, ts_us: int) -> None:
         self.seq = seq
@@ -79,6 +100,39 @@ class Directory:
                 self.mail_lease_end_us = ts_us + 1_000 * record.lease_ms
             case events.ProgramAliased():
                 self.program_aliases[record.faculty_id, record.alias] = record.program_id
+            case events.RolesAssigned():
+                self._update_person(record.account, roles=tuple(record.roles), is_blocked=False)
+            case events.PersonRemoved():
+                self._update_person(record.account, roles=(), is_blocked=True, ends_sessions=True)
+                for grant in self.grants_ended_by(record):
+                    self._revoke(grant.id, "person removed")
+            case events.SubjectBound():
+                self._update_person(record.account, subject_hash=record.subject_hash)
+            case events.BindingCleared():
+                self._clear_binding(record.account)
+            case events.AllBindingsCleared():
+                for account in self.people:
+                    self._clear_binding(account)
+            case events.SessionKeyRevoked():
+                self.revoked_session_keys.add(record.digest)
+
+    def grants_ended_by(self, removal: events.PersonRemoved) -> list[Grant]:
+        ended = []
+        for grant in self.grants.values():
+            if ends_with_removal(grant, removal.account):
+                is_own = account_of(grant.name) == removal.account
+                if is_own or grant.id not in removal.kept_grant_ids:
+                    ended.append(grant)
+        return ended
+
+    def _update_person(self, account: str, ends_sessions: bool = False, **fields: Any) -> None:
+        person = self.people.get(account) or Person(account)
+        self.people[account] = person._replace(session_generation=person.session_generation + ends_sessions, **fields)
+
+    def _clear_binding(self, account: str) -> None:
+        # A session of the previous subject would otherwise bind the account again.
+        if self.people[account].subject_hash:
+            self._update_person(account, subject_hash="", ends_sessions=True)
 
     def expired_links(self, now_us: int) -> list[Grant]:
         return [grant for grant in self.grants.values() if grant.kind == LINK and grant.is_expired(now_us)]
@@ -130,10 +184,18 @@ class Directory:
             tuple(self.latest_imports.items()),
             tuple(self.superseded_imports),
             tuple(self.program_aliases.items()),
-            # At the first level the data must equal that of release 0.3.0, because servers compare its digest.
-            *([self.format_level] if self.format_level > DIRECTORY_LEVEL else ()),
-            *([tuple(self.mail_position), self.mail_lease_end_us] if self.mail_position else ()),
+            *self._later_fields(),
         )
+
+    def _later_fields(self) -> tuple[Plain, ...]:
+        """Omit unused fields at the end, because servers compare the data's digest with that of older releases."""
+        mail = tuple(self.mail_position or ()), self.mail_lease_end_us
+        if self.people or self.revoked_session_keys:
+            people = tuple(map(tuple, self.people.values()))
+            return self.format_level, *mail, people, tuple(sorted(self.revoked_session_keys))
+        if self.mail_position:
+            return self.format_level, *mail
+        return (self.format_level,) if self.format_level > DIRECTORY_LEVEL else ()
 
     @classmethod
     def from_plain(cls, plain: Any) -> Directory:
@@ -152,8 +214,11 @@ class Directory:
         directory.latest_imports = dict(imports)
         directory.superseded_imports = dict.fromkeys(superseded)
         directory.program_aliases = dict(aliases)
-        if len(later_fields) > 1:
+        if len(later_fields) > 1 and later_fields[1]:
             position = events.MailPositionSaved(*later_fields[1])
             directory.mail_position = position._replace(deferred=tuple(position.deferred))
             directory.mail_lease_end_us = later_fields[2]
+        if len(later_fields) > 3:
+            directory.people = {fields[0]: Person(*fields) for fields in later_fields[3]}
+            directory.revoked_session_keys = set(later_fields[4])
         return directory

@@ -7,10 +7,11 @@ from typing import Final, NamedTuple
 LINK: Final = "link"
 TOKEN: Final = "token"
 PROXY: Final = "proxy"
+OIDC: Final = "oidc"
 CONSOLE: Final = "console"
 COMMAND: Final = "command"
-CHANNELS: Final = (LINK, TOKEN, PROXY, CONSOLE, COMMAND)
-"""How a person was identified: by a sign-in link, an API token, a proxy, the console's link or a command's account."""
+CHANNELS: Final = (LINK, TOKEN, PROXY, OIDC, CONSOLE, COMMAND)
+"""How a person was identified: by a link, a token, a proxy, OpenID Connect, the console or a command's account."""
 
 
 class Attribution(NamedTuple):

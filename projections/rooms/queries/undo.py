@@ -7,7 +7,8 @@ from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
-from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.accounts import account_of
+from projections.rooms.domain.attribution import LINK, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
@@ -82,6 +83,8 @@ def last_correction(history: RequestHistory, actor: str | None = None, person: A
 def is_made_by(history: RequestHistory, seq: int, person: Attribution) -> bool:
     """Return whether the log names this person for an event. Before its activation, it tells only keys apart."""
     author = history.attribution(seq) or Attribution()
+    if {author.via, person.via} <= {LINK, PROXY, OIDC} and (account := account_of(person.name)):
+        return account_of(author.name) == account
     return (author.name, author.via) == (person.name, person.via) or not history.directory.is_active
 
 
