@@ -28,7 +28,7 @@ KINDS: Final = {
     "names": ("FacultiesAdded", "FacultyRegistered", "ProgramRegistered", "ProgramAliased"),
     "access": (
         "GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked", "RolesAssigned", "PersonRemoved", "SubjectBound",
-        "BindingCleared", "AllBindingsCleared", "SessionKeyRevoked",
+        "BindingCleared", "AllBindingsCleared",
     ),
     "cluster": (
         "EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised",

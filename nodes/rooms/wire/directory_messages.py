@@ -170,7 +170,6 @@ _CHANGES: Final = (
     declare_message(events.SubjectBound, "vincular", _ACCOUNT, Field("sujeto", "subject_hash", _HASH)),
     declare_message(events.BindingCleared, "desvincular", _ACCOUNT),
     declare_message(events.AllBindingsCleared, "desvincular_todos"),
-    declare_message(events.SessionKeyRevoked, "revocar_sesiones", Field("huella", "digest", NAME)),
 )
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}
 _SCHEMA_BY_TYPE: Final = {schema.kind: schema for schema in _CHANGES}

@@ -118,6 +118,10 @@ class GrantLog:
     def revoke_key(self, owner: Principal, fingerprint: str) -> bool:
         return self.send_change(events.KeyRevoked(str(owner), fingerprint), None)
 
+    def bind_subject(self, account: str, subject_hash: str) -> bool:
+        """Bind an account. The primary rejects one that is blocked or bound to another subject."""
+        return self.send_change(events.SubjectBound(account, subject_hash))
+
     def send_change(self, change: events.DirectoryChange, by: Attribution | None = None) -> bool:
         config, key = self._config, principals.web(self._machine_name)
         if config.security == CURVE and not has_secret(config.keys, key):

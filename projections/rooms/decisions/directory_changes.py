@@ -101,8 +101,6 @@ def _build_change_event(
             return change if directory.person(change.account).subject_hash else None
         case events.AllBindingsCleared():
             return change if any(person.subject_hash for person in directory.people.values()) else None
-        case events.SessionKeyRevoked():
-            return None if change.digest in directory.revoked_session_keys else change
 
 
 def _find_or_admit_person(directory: Directory, account: str) -> Person:

@@ -144,13 +144,6 @@ class AllBindingsCleared(NamedTuple):
     """Every account may be bound to another subject, as a new identity provider requires."""
 
 
-@event_type(levels=(POSITIONS_LEVEL,))
-class SessionKeyRevoked(NamedTuple):
-    """Session cookies that are signed with the key with this digest are no longer valid."""
-
-    digest: str
-
-
 @event_type(levels=(DIRECTORY_LEVEL,), is_attributed=False)
 class ProgramAliased(NamedTuple):
     """A faculty process chose the id `alias` for a program that the log knows as `program_id`."""
@@ -176,7 +169,6 @@ DirectoryChange = (
     | SubjectBound
     | BindingCleared
     | AllBindingsCleared
-    | SessionKeyRevoked
 )
 DirectoryEvent = DirectoryChange | ProgramAliased
 

@@ -44,7 +44,6 @@ class Directory:
         """The log time from which another web interface may take over the mail."""
         self.people: dict[str, Person] = {}
         """Everyone who ever had a role, a block or a binding, by account."""
-        self.revoked_session_keys: set[str] = set()
 
     @property
     def is_active(self) -> bool:
@@ -113,8 +112,6 @@ class Directory:
             case events.AllBindingsCleared():
                 for account in self.people:
                     self._clear_binding(account)
-            case events.SessionKeyRevoked():
-                self.revoked_session_keys.add(record.digest)
 
     def grants_ended_by(self, removal: events.PersonRemoved) -> list[Grant]:
         ended = []
@@ -190,9 +187,9 @@ class Directory:
     def _later_fields(self) -> tuple[Plain, ...]:
         """Omit unused fields at the end, because servers compare the data's digest with that of older releases."""
         mail = tuple(self.mail_position or ()), self.mail_lease_end_us
-        if self.people or self.revoked_session_keys:
+        if self.people:
             people = tuple(map(tuple, self.people.values()))
-            return self.format_level, *mail, people, tuple(sorted(self.revoked_session_keys))
+            return self.format_level, *mail, people
         if self.mail_position:
             return self.format_level, *mail
         return (self.format_level,) if self.format_level > DIRECTORY_LEVEL else ()
@@ -220,5 +217,4 @@ class Directory:
             directory.mail_lease_end_us = later_fields[2]
         if len(later_fields) > 3:
             directory.people = {fields[0]: Person(*fields) for fields in later_fields[3]}
-            directory.revoked_session_keys = set(later_fields[4])
         return directory
