@@ -101,7 +101,7 @@ class BookingEditor:
 
     def validate_amendment(self, amendment: Amendment, scope: CorrectionScope) -> Amendment:
         """Return an amendment as it is sent, unless it is ambiguous or cannot be limited to `scope`."""
-        undated_fields = amendment.values.keys() & {"details", "name", "needs"}
+        undated_fields = amendment.values.keys() & {"details", "name", "needs", "accounts"}
         has_no_other_use = scope.first and undated_fields == amendment.values.keys() and not amendment.cancels
         if undated_fields and (scope.last or scope.hours or has_no_other_use):
             raise self.error("dated_details")

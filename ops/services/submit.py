@@ -17,6 +17,7 @@ _IGNORED_EFFECTS: Final = {
     "since": "if the term has begun, the days that are over were booked too",
     "skips_breaks": "it also meets during breaks",
     "details": "its details were not stored",
+    "accounts": "its accounts were not stored",
     "term_start": "the first day of the term was not recorded",
 }
 """What it means for a request that an older process ignored one of its fields."""

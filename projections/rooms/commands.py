@@ -289,7 +289,7 @@ class PlacementChange(NamedTuple):
     "term_start",
     "cancelled",
     "earlier_seats",
-    later=[("restores", "needs", "name", "series")],
+    later=[("restores", "needs", "name", "series"), ("accounts",)],
 )
 class Amendment(NamedTuple):
     """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
@@ -300,6 +300,7 @@ class Amendment(NamedTuple):
     - `restores`: let these cancelled or moved meetings take place at their original date and time
     - `needs`, `name`: replace the required features or the displayed name; a room that lacks a feature is replaced
     - `details`: set these details and keep the others; an empty text removes one
+    - `accounts`: replace the instructors' accounts
 
     In an `exact` correction every value is stored as it is given. Only then may `series` and the fields from
     `schedule` to `earlier_seats` be set. New times without a `series` discard the stored one.
@@ -326,6 +327,7 @@ class Amendment(NamedTuple):
     needs: tuple[str, ...] | None = None
     name: str | None = None
     series: NamedTexts | None = None
+    accounts: tuple[str, ...] | None = None
 
     @property
     def values(self) -> dict[str, Any]:

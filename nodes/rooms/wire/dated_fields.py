@@ -22,6 +22,7 @@ from nodes.rooms.wire.fields import (
     write,
 )
 from nodes.rooms.wire.requirement_fields import (
+    ACCOUNTS,
     CANCELLED_DAYS,
     CHANGED_DETAILS,
     DATE,
@@ -104,6 +105,7 @@ _AMENDMENT: Final = declare_message(
     Field("requiere", "needs", LABELS, None),
     Field("nombre", "name", TEXT, None),
     Field("pauta", "series", SERIES, None),
+    Field("cuentas", "accounts", ACCOUNTS, None),
 )
 
 

@@ -52,6 +52,8 @@ def type_tag_suffix(request: AnyMessage) -> str:
     """Return the suffix of a LIB, REI or COR message's type tag that makes servers without its fields refuse it."""
     if isinstance(request, ReleaseRequest) and (request.at is not None or request.is_undo):
         return "3"
+    if isinstance(request, PlacementsRequest) and any(each.accounts is not None for each in request.amendments):
+        return "3"
     return "2" if needs_new_release(request) else ""
 
 
@@ -88,13 +90,15 @@ def ignored_fields(request: AnyMessage, reply: AnyMessage) -> Sequence[str]:
     For a room request, they are attributes of its `Requirements`. A value that could have had no effect is left out. If
     `since` was ignored, the request applied to the whole term.
     """
-    if not isinstance(reply, Res | Proposal | TermChangeReply) or reply.days is not None:
+    if not isinstance(reply, Res | Proposal | TermChangeReply):
         return []
     if isinstance(reply, Res) and reply.status != ACCEPTED and reply.code != RELEASED:
         return []
     if isinstance(request, ProgramRequest | Reserve) and not isinstance(reply, TermChangeReply):
-        return _ignored_requirements(request.fit or ANY, reply.fit or ANY)
-    if not isinstance(request, ReleaseRequest | PlacementsRequest):
+        if reply.days is None:
+            return _ignored_requirements(request.fit or ANY, reply.fit or ANY)
+        return ["accounts"] if (request.fit or ANY).accounts and not (reply.fit or ANY).accounts else []
+    if reply.days is not None or not isinstance(request, ReleaseRequest | PlacementsRequest):
         return []
     names = ["since"] if request.since not in ("", WHOLE_TERM) else []
     return [*names, "by_import"] if isinstance(request, ReleaseRequest) and request.by_import else names

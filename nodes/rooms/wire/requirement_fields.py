@@ -31,6 +31,7 @@ from nodes.rooms.wire.fields import (
 )
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import (
+    ACCOUNTS_MAX,
     DATES_MAX,
     DETAILS_BYTES_MAX,
     DETAILS_MAX,
@@ -156,6 +157,10 @@ SERIES: Final = _named_texts_type(SERIES_PARTS_MAX, SERIES_BYTES_MAX)
 FURTHER_NAMES: Final = FieldType(
     list_reader(_read_additional_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
 )
+_read_accounts: Final = list_reader(NAME.read, "account", 0, ACCOUNTS_MAX)
+ACCOUNTS: Final = FieldType(
+    lambda value: tuple(sorted(set(_read_accounts(value)))), list, f"up to {ACCOUNTS_MAX} texts"
+)
 
 # --- Requirements: several wire fields that decode to one `Requirements` value, or to None if none is set
 
@@ -174,6 +179,7 @@ _ADDED_FIELDS: Final = (
     Field("hoy", "since", DATE, "", "your current date; in a running term, weekly meetings [begin then](#dates)"),
     Field("inicio", "term_start", DATE, "", "in a term without dates, the day from which you counted weeks"),
     Field("origen", "origin", ORIGIN, (), "the values of the list row that made the request; servers only store them"),
+    Field("cuentas", "accounts", ACCOUNTS, (), "the instructors' addresses, in lower case; needs format level 3"),
     Field("desde", "first", DATE, ""),
     Field("hasta", "last", DATE, ""),
     Field("fechas", "dates", DATED_SPANS, ()),

@@ -20,7 +20,7 @@ from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import FEED, FEED_PATH, LINK, AccessGrant, ChangeRejected, NoPrimary, hash_secret, now_us
 from ops.text.reasons import REVOKED
-from projections.rooms.directory.grants import grant_id_of
+from projections.rooms.directory.grants import PERSON, grant_id_of
 from projections.rooms.domain.attribution import Attribution
 
 COMPROMISED: Final = "compromised"
@@ -113,7 +113,9 @@ class GrantStore:
         Raises NoPrimary if `by` has a grant that no primary could check.
         """
         is_logged = self.log.is_active and self.log.create(grant, by)
-        if self.log.is_active and not is_logged and by is not None and by.grant_id:
+        # Only the primary can revoke the feed that a personal feed replaces.
+        needs_primary = grant.subject == PERSON or (self.log.is_active and by is not None and by.grant_id)
+        if needs_primary and not is_logged:
             raise NoPrimary
         self.files.write(grant)
         if grant.kind == LINK:
@@ -126,7 +128,7 @@ class GrantStore:
                 self.files.delete(link)
 
     def create_feed(self, subject: str, name: str, creator: str = "", by: Attribution | None = None) -> NewFeed:
-        """Create the feed of a room, building or program, like `create`."""
+        """Create the feed of a room, building, program or person, like `create`."""
         code = secrets.token_hex(16)
         feed = AccessGrant(FEED, hash_secret(code), name, now_us(), subject=subject, creator=creator)
         return NewFeed(feed, f"{FEED_PATH}{code}.ics", self.create(feed, by))

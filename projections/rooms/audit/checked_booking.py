@@ -39,6 +39,11 @@ class CheckedBooking:
     def meetings(self) -> set[tuple[int, int]]:
         return set(self._weeks_by_meeting())
 
+    def meeting_starts(self) -> int:
+        """Return the first slot of each meeting."""
+        meetings = self._weeks_by_meeting().items()
+        return times_of_schedule(tuple((start, start + 1, weeks) for (start, _), weeks in meetings))
+
     def seats_on(self, day: date) -> int:
         for end_date, seats in self.request.earlier_seats:
             if day.isoformat() < end_date:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
@@ -12,6 +13,7 @@ from projections.rooms.directory import events as directory
 from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.event_encoding import (
     Stamp,
     attribution_of,
@@ -26,6 +28,8 @@ _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Reje
 _CHANGES: Final = frozenset(
     ("Released", "Reinstated", "Corrected", "TermDated", "TermRulesSet", "TermRelisted", "TermClosed")
 )
+
+_ACCOUNTS_INDEX: Final = Requirements._fields.index("accounts") - FLAT_FIELDS
 
 _LEVELS: Final = {
     **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
@@ -61,6 +65,7 @@ class CheckedDirectory:
         self._format_level = 0
         self._grants: dict[str, _CheckedGrant] = {}
         self._revoked_ids: set[str] = set()
+        self._feed_id_by_person: dict[str, str] = {}
         self._revoked_keys: set[tuple[str, str]] = set()
         self._faculty_ids: set[int] = set()
         self._latest_import_ids: dict[tuple[str, int], str] = {}
@@ -127,8 +132,12 @@ class CheckedDirectory:
             return True
         if (stamp := stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
             return stamp.role in principals
+        person = unicodedata.normalize("NFC", self._grants[grant_id].name.lower())
         if isinstance(record, directory.GrantsRevoked):
-            return bool(principals) and set(record.grant_ids) == {grant_id}
+            return bool(principals) and set(record.grant_ids) in ({grant_id}, {self._feed_id_by_person.get(person)})
+        if isinstance(record, directory.GrantCreated):
+            feed = Grant(*record.grant)
+            return feed.is_personal_feed and feed.name == person
         if isinstance(record, directory.ImportStarted):
             return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
         if entry.type in directory.DIRECTORY_TYPES or _is_over_capacity(record):
@@ -185,6 +194,10 @@ class CheckedDirectory:
             self._report_violation("grant", f"grant {grant.id} is created although it exists or was revoked")
         if not self._revoked_keys.isdisjoint(grant.scope):
             self._report_violation("grant", f"grant {grant.id} is created with a revoked key")
+        if grant.is_personal_feed:
+            if self._feed_id_by_person.get(grant.name) in self._grants:
+                self._report_violation("grant", f"grant {grant.id} is a second personal feed of {grant.name}")
+            self._feed_id_by_person[grant.name] = grant.id
         self._grants[grant.id] = _CheckedGrant(
             kind=grant.kind,
             name=grant.name,
@@ -236,12 +249,22 @@ class CheckedDirectory:
 
 def _required_level(entry: LogEntry, record: events.Record) -> int:
     """Return the lowest format level that allows an event."""
+    if _names_accounts(record):
+        return 3
     is_limited_release = type(record) is events.Released and record.at is not None and not record.since
     if has_stamp(entry.version) or is_limited_release or _is_over_capacity(record):
         return 2
     if has_suffix(entry.version):
         return _LEVELS.get((entry.type, fields_version(entry.version)), 1)
     return _LEVELS.get((entry.type, entry.version), 0)
+
+
+def _names_accounts(record: events.Record) -> bool:
+    if type(record) is events.Reserved or type(record) is events.Denied:
+        return len(record.extra) > _ACCOUNTS_INDEX
+    if type(record) is events.Corrected:
+        return any("accounts" in dict(events.Amended(*amendment).extra) for amendment in record.amendments)
+    return type(record) is directory.GrantCreated and Grant(*record.grant).is_personal_feed
 
 
 def _is_over_capacity(record: events.Record) -> bool:

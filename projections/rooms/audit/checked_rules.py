@@ -63,6 +63,8 @@ class CheckedRules:
             problems += [("request", text) for text in self._add_request(event, transaction, after, labels)]
         elif role == "requester" or transaction in self._owners:
             problems += [("request", text) for text in self._check_owned(event, transaction, before, after)]
+        if role == "requester" and after and after.request.accounts != (before.request.accounts if before else ()):
+            problems.append(("request", "gets its accounts from a requester"))
         for rule, text in problems:
             self._report_violation(rule, f"{format_transaction(transaction)} {text}")
 
@@ -138,7 +140,10 @@ class CheckedRules:
     ) -> Iterator[str]:
         kind, owner, is_requester = type(event.record), self._owners.get(transaction), event.stamp.role == "requester"
         if is_requester and event.stamp.owner != owner:
-            yield "is changed by a requester who does not own it"
+            if before is None or event.stamp.owner not in before.request.accounts:
+                yield "is changed by a requester who does not own it"
+            elif after is None or not self._may_instructor_change(event, before, after):
+                yield "is changed by an instructor, who may only cancel one future meeting in a term open to everyone"
         elif is_requester and kind is events.Confirmed:
             if transaction not in self._without_approval:
                 yield "is confirmed by its requester, although it needs approval"
@@ -154,6 +159,20 @@ class CheckedRules:
             old_rooms, new_rooms = self._room_times(before), self._room_times(after)
             if any(times & ~old_rooms.get(room, 0) for room, times in new_rooms.items()):
                 yield "gets another room or time from its requester, who may only cancel"
+
+    def _may_instructor_change(self, event: RuledEvent, before: CheckedBooking, after: CheckedBooking) -> bool:
+        calendar = self._occupancy.calendar
+        if type(event.record) is not events.Corrected or self.rules.open_to != "everyone" or calendar is None:
+            return False
+        old_times, new_times = (self._effective_times(booking, booking.times) for booking in (before, after))
+        start = before.meeting_starts() & old_times & ~new_times
+        if start.bit_count() != 1 or new_times != old_times & ~before.meetings_overlapping(start):
+            return False
+        day = next(calendar.dates(start))
+        minute = (calendar.slots_on_day(start, day).bit_length() - 1) * SLOT_MINUTES
+        fields = ("seats", "earlier_seats", "needs", "name", "details", "origin")
+        keeps_values = all(getattr(before.request, name) == getattr(after.request, name) for name in fields)
+        return keeps_values and not event.record.changes and (day, minute) > (event.today, event.stamp.minute)
 
     def _effective_times(self, booking: CheckedBooking, times: int) -> int:
         if (calendar := self._occupancy.calendar) is None:

@@ -44,7 +44,7 @@ _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
 _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))
 _UNTIMED_DEFAULTS: Final = {
     name: getattr(ANY, name)
-    for name in ("seats", "earlier_seats", "needs", "wishes", "group", "also", "details", "origin", "name")
+    for name in ("seats", "earlier_seats", "needs", "wishes", "group", "also", "details", "origin", "name", "accounts")
 }
 """The fields of `Requirements` that a change of meetings neither reads nor changes, with their defaults."""
 _NEVER_ENDS: Final = "9999-12-31"
@@ -73,7 +73,7 @@ def apply_amendment_or_cancel(
     new = old
     if any(edits) or "skips_breaks" in values:
         edit = amendment._replace(
-            faculty_id=0, transaction_id="", seats=None, details=None, origin=None, needs=None, name=None
+            faculty_id=0, transaction_id="", seats=None, details=None, origin=None, needs=None, name=None, accounts=None
         )
         new = _with_changed_meetings(old._replace(**_UNTIMED_DEFAULTS), edit, scope, calendar)
         new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_DEFAULTS})
@@ -82,7 +82,7 @@ def apply_amendment_or_cancel(
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
-    return new._replace(**{name: values[name] for name in ("origin", "needs", "name") if name in values})
+    return new._replace(**{name: values[name] for name in ("origin", "needs", "name", "accounts") if name in values})
 
 
 @lru_cache(maxsize=512)  # an import or its undo amends thousands of bookings, which have few distinct times

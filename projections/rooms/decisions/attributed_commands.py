@@ -82,6 +82,8 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
     change = command.change if isinstance(command, ChangeDirectory) else None
     if isinstance(change, GrantsRevoked) and change.grant_ids == (grant.id,):
         return True  # everyone may sign out
+    if isinstance(change, GrantCreated) and change.grant.is_personal_feed:
+        return grant.kind == LINK  # `decide_directory_change` checks whose feed it is
     if change is not None and not isinstance(change, ImportStarted):
         return grant.is_for_operator
     if change is not None and not role:

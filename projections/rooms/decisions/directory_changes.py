@@ -21,14 +21,15 @@ from projections.rooms.directory.commands import (
     SUPERSEDED,
     ChangeDirectory,
 )
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL, POSITIONS_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.people import PEOPLE_MAX, Person
 from projections.rooms.directory.state import Directory
+from projections.rooms.domain.attribution import COMMAND, CONSOLE, Attribution
 from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.term_rules import OPERATOR_ROLE, REQUESTER_ROLE, WITHDRAWN, Rejection
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, REQUESTER_ROLE, WITHDRAWN, Rejection, owner_of
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.state.write_model import WriteModel
@@ -44,6 +45,7 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
     if state.directory.format_level < required_level(type(command.change)):
         return ReadResult(not_activated_result(transaction_id))
     try:
+        revocations = _replace_personal_feed(state.directory, command)
         record = _build_change_event(state, quotas, command.change, now_us)
     except _InvalidChange as error:
         code, reason = error.args
@@ -53,9 +55,9 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
     success = Result(transaction_id, commands.ACCEPTED)
     if record is None or _stops_superseded_import(state.directory, command):
         return ReadResult(success, state.directory.seq)
-    event = event_of(record, command.actor, request_id_of(transaction_id))
+    changes = [event_of(each, command.actor, request_id_of(transaction_id)) for each in (*revocations, record)]
     withdrawals = _withdraw_requests(state, record.account) if isinstance(record, events.PersonRemoved) else []
-    return Accepted((event, *withdrawals), success)
+    return Accepted((*changes, *withdrawals), success)
 
 
 def _build_change_event(
@@ -163,6 +165,26 @@ def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.Gra
         raise _InvalidChange(commands.LIMIT_REACHED, reason)
     _check_grant_id_limit(directory, 1)
     return events.GrantCreated(grant._replace(scope=scope))
+
+
+def _replace_personal_feed(directory: Directory, command: ChangeDirectory) -> list[events.GrantsRevoked]:
+    """If a command creates a personal feed, check it, and return the revocation of the person's previous feed."""
+    if not isinstance(command.change, events.GrantCreated) or not command.change.grant.is_personal_feed:
+        return []
+    if directory.format_level < POSITIONS_LEVEL:
+        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+    feed, sender = command.change.grant, command.attribution or Attribution()
+    if link := directory.grants.get(sender.grant_id):
+        sender = Attribution(link.name, link.kind)
+    # After a restore, a command or the web interface itself creates everyone's feeds again.
+    if sender.via not in ("", COMMAND, CONSOLE) and owner_of(sender.name) != feed.name:
+        raise _InvalidChange(commands.FORBIDDEN, "cannot create another person's feed; ask them to sign in")
+    if (previous := directory.personal_feed(feed.name)) is None:
+        return []
+    # Revoked ids are kept permanently, and a lecturer must not be able to use up those that sign-in links need.
+    if len(directory.revoked) >= GRANTS_EVER_MAX // 2:
+        raise _InvalidChange(commands.LIMIT_REACHED, "too many feeds were replaced; ask an operator to revoke yours")
+    return [events.GrantsRevoked((previous.id,), "replaced")]
 
 
 def _check_grant_id_limit(directory: Directory, count: int) -> None:

@@ -9,8 +9,10 @@ from typing import Any, Final
 
 from es.name_validation import NAME_RULE, find_name_error, is_name
 from projections.rooms.commands import Reserve
+from projections.rooms.domain.accounts import is_account
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import (
+    ACCOUNTS_MAX,
     DATES_MAX,
     DETAILS_BYTES_MAX,
     DETAILS_MAX,
@@ -70,6 +72,7 @@ _ENGLISH: Final = {
     "origen": "origin",
     "nombre": "name",
     "pauta": "series",
+    "cuentas": "accounts",
 }
 """The English name of each field whose wire name differs."""
 
@@ -90,6 +93,7 @@ _RULES: Final = {
     "origen": f"must be at most {ORIGIN_VALUES_MAX} named texts, and {ORIGIN_BYTES_MAX} bytes in all",
     "calendario": f"must be at most {SCHEDULE_MAX} sorted meetings that do not overlap in any week",
     "pauta": f"must have at most {SERIES_BYTES_MAX} bytes; the booking has too many exceptions",
+    "cuentas": f"must be at most {ACCOUNTS_MAX} full addresses in lower case, such as ana@example.edu",
     "canceladas": "must be dates such as 2026-08-31",
     "puestos_antes": f"must be ascending dates, each with a number from 0 to {SEATS_MAX}",
     "salones": _COUNT_RULE,
@@ -248,6 +252,10 @@ def _are_valid_details(details: NamedTexts) -> bool:
     return _are_valid_named_texts(details, DETAILS_MAX, DETAILS_BYTES_MAX) and all(is_name(text) for _, text in details)
 
 
+def _are_valid_accounts(accounts: Sequence[str]) -> bool:
+    return len(accounts) <= ACCOUNTS_MAX and list(accounts) == sorted(set(accounts)) and all(map(is_account, accounts))
+
+
 def are_dated_spans(dates: Sequence[DatedSpan]) -> bool:
     """Return whether meetings that are listed by date are valid, and not too many."""
     return len(dates) <= DATES_MAX and all(
@@ -288,5 +296,6 @@ _LATER_FIELD_CHECKS: Final[dict[str, Callable[[Any], bool]]] = {
     "earlier_seats": _is_valid_enrollment_history,
     "origin": partial(_are_valid_named_texts, count_max=ORIGIN_VALUES_MAX, bytes_max=ORIGIN_BYTES_MAX),
     "name": is_name,
+    "accounts": _are_valid_accounts,
     "series": partial(_are_valid_named_texts, count_max=SERIES_PARTS_MAX, bytes_max=SERIES_BYTES_MAX),
 }

@@ -16,6 +16,7 @@ from projections.rooms.decisions.amendments import apply_amendment
 from projections.rooms.decisions.field_validation import bad_field_reason, bad_periods_reason, bad_requirements_field
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
@@ -281,6 +282,8 @@ class RequestedChanges:
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
+        if requirements.accounts and self._state.directory.format_level < POSITIONS_LEVEL:
+            raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
         if not self._state.directory.is_active:  # older releases must be able to read the event
             if (requirements.name, requirements.needs) != (section.fit.name, section.fit.needs):
                 raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)

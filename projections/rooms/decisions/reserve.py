@@ -39,7 +39,7 @@ from projections.rooms.decisions.results import invalid_result as invalid_result
 from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.directory.events import ProgramAliased
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
@@ -171,6 +171,8 @@ def _decide_new_request(
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     sender_day = ""
     if command.fit is not None:
+        if command.fit.accounts and state.directory.format_level < POSITIONS_LEVEL:
+            return ReadResult(not_activated_result(command.transaction_id))
         sender_day = command.fit.since
         try:
             command = _with_resolved_dates(

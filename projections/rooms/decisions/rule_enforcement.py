@@ -16,6 +16,7 @@ from projections.rooms.decisions import room_requests
 from projections.rooms.decisions.booking_states import changed_bookings
 from projections.rooms.decisions.callers import Caller
 from projections.rooms.decisions.field_validation import find_bad_field
+from projections.rooms.decisions.instructor_changes import amends_own_class, decide_instructor_change
 from projections.rooms.decisions.reserve import DecisionSettings, decide_reserve
 from projections.rooms.decisions.results import violation_result
 from projections.rooms.domain.effects import BookingEffect, effect_between
@@ -75,6 +76,8 @@ def decide_under_rules(
         if type(command) is Reserve:
             return room_requests.decide_room_request(state, settings, term, caller.owner, now, command, now_us)
         if not room_requests.is_allowed_for_owner(state, command, caller.owner):
+            if amends_own_class(state, command, caller.owner):
+                return decide_instructor_change(state, term, now, decide, command, now_us)
             return room_requests.refuse_requester(command)
     if term is None:  # a requester's repeated withdrawal
         return decide(command, now_us)

@@ -8,6 +8,9 @@ LINK: Final = "link"
 TOKEN: Final = "token"
 FEED: Final = "feed"
 
+PERSON: Final = "person"
+"""The subject of a personal feed. Its name is the person's, as `term_rules.owner_of` gives it."""
+
 GRANTS_MAX: Final = {LINK: 5_000, TOKEN: 5_000, FEED: 50_000}
 """Maximum number of grants of each kind that have neither expired nor been revoked."""
 
@@ -29,7 +32,7 @@ def grant_id_of(secret_hash: str) -> str:
 class Grant(NamedTuple):
     """A sign-in link, API token or calendar feed. Hashes are SHA-256 in hex, and times are µs since the epoch.
 
-    - `name`: the person, the token's name, or the room, building or program (`subject`) of a feed
+    - `name`: the person, the token's name, or the room, building, program or person (`subject`) of a feed
     - `scope`: the principals that it may act as, each with the fingerprint of the key that it depends on, or ""
     - `machine`: the machine on which it was created
     - `expires_us`: the end of the link, or of its session once it is redeemed; 0 means never
@@ -56,6 +59,10 @@ class Grant(NamedTuple):
     @property
     def is_for_operator(self) -> bool:
         return any(principal.startswith("operator:") for principal, _ in self.scope)
+
+    @property
+    def is_personal_feed(self) -> bool:
+        return self.kind == FEED and self.subject == PERSON
 
     def is_expired(self, now_us: int) -> bool:
         return 0 < self.expires_us <= now_us

@@ -131,6 +131,10 @@ class Directory:
         if self.people[account].subject_hash:
             self._update_person(account, subject_hash="", ends_sessions=True)
 
+    def personal_feed(self, name: str) -> Grant | None:
+        grants = list(self.grants.values())  # a copy, because another thread may apply an event
+        return next((grant for grant in grants if grant.name == name and grant.is_personal_feed), None)
+
     def expired_links(self, now_us: int) -> list[Grant]:
         return [grant for grant in self.grants.values() if grant.kind == LINK and grant.is_expired(now_us)]
 

@@ -36,6 +36,9 @@ DETAILS_MAX: Final = 8
 DETAILS_BYTES_MAX: Final = 1_024
 """Maximum number of a request's details, and their total size in UTF-8, including their names."""
 
+ACCOUNTS_MAX: Final = 50
+"""Maximum number of instructors' accounts of a booking."""
+
 ORIGIN_VALUES_MAX: Final = 32
 ORIGIN_BYTES_MAX: Final = 4_096
 """The same limits for the imported values that a request records."""

@@ -47,7 +47,7 @@ _DATED_FIELDS: Final = (
 )  # fmt: skip
 
 
-@added_fields("also", later=[_DATED_FIELDS, ("name", "series")])
+@added_fields("also", later=[_DATED_FIELDS, ("name", "series"), ("accounts",)])
 class Requirements(NamedTuple):
     """The requirements for each room of a request, and when the rooms are needed. Dates are YYYY-MM-DD.
 
@@ -65,6 +65,7 @@ class Requirements(NamedTuple):
     - `dates`: meetings given by date; in a series, those that were moved to another time
     - `term_start`: in a term without dates, the day from which the sender counted weeks
     - `origin`: the key and values of the list row that made the request; the servers only store it
+    - `accounts`: the instructors' accounts, sorted. They never affect allocation, and only staff may see them
 
     The primary sets the others (`requested_dates`, `decisions.amendments`):
 
@@ -96,6 +97,7 @@ class Requirements(NamedTuple):
     origin: NamedTexts = ()
     name: str = ""
     series: NamedTexts = ()
+    accounts: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         """Describe the capacity and required labels, as in `40 seats and projector`; empty if there are none."""
@@ -144,8 +146,8 @@ class Requirements(NamedTuple):
     def identity(self) -> tuple[Any, ...]:
         """The values that distinguish a retry from a different request.
 
-        A retry may be sent on a later day or by another release, so `since`, `skips_breaks`, `details` and `origin`
-        are left out.
+        A retry may be sent on a later day or by another release, so `since`, `skips_breaks`, `details`, `origin` and
+        `accounts` are left out.
         """
         return (*all_fields(self)[:FLAT_FIELDS], self.first, self.last, self.dates)
 
@@ -209,10 +211,10 @@ _STORED_LENGTHS: Final = [
 
 
 def allocation_requirements(requirements: Requirements | None) -> Requirements | None:
-    """Return None for a request that has only details or an origin, because those must not affect its rooms."""
-    if requirements is None or requirements.hours or not (requirements.details or requirements.origin):
+    """Return None for a request that has only details, accounts or an origin, which must not affect its rooms."""
+    if requirements is None or requirements.hours or not requirements.has_extended_fields:
         return requirements
-    return None if requirements._replace(details=(), origin=()) == ANY else requirements
+    return None if requirements._replace(details=(), origin=(), accounts=()) == ANY else requirements
 
 
 def section_name(program: str, group: str | None) -> str:

@@ -178,6 +178,8 @@ class RequestColumns:
         self._active_row_by_transaction: dict[tuple[int, str | bytes], int] = {}
         self._rows_by_correction = defaultdict[int, set[int]](set)
         """The requests that each correction moved, amended or dismissed. A snapshot omits this index."""
+        self._rows_by_account: dict[str, dict[str, set[int]]] = {}
+        """The requests that now name each instructor's account, by open term. A snapshot omits this index too."""
 
     # -- snapshots
 
@@ -250,6 +252,22 @@ class RequestColumns:
         self.moves = [MoveRecord(*move) for move in moves]
         for row in (row for row, seq in enumerate(self.ended) if not seq):
             self._active_row_by_transaction[self._transaction_key(row)] = row
+        for term in self.terms.values():
+            if term.closed_seq is None and self._has_accounts(term.name):
+                for row in self.rows_of_term(term.name):
+                    self._index_accounts(row)
+
+    def _has_accounts(self, term: str) -> bool:
+        return any((parameters.fit or ANY).accounts for _, parameters in self.wishes.parameters_of_term(term))
+
+    def _index_accounts(self, row: int, old_accounts: Iterable[str] = ()) -> None:
+        parameters = self.parameters_of(row)
+        accounts = (parameters.fit or ANY).accounts
+        index = self._rows_by_account.setdefault(parameters.term, {})
+        for account in set(old_accounts).difference(accounts):
+            index[account].remove(row)
+        for account in accounts:
+            index.setdefault(account, set()).add(row)
 
     def _restore_added_fields(self, later_fields: list[Any]) -> None:
         # Each layout only appends to its lists, so what an earlier one lacks stays empty.

@@ -7,9 +7,9 @@ from itertools import compress
 
 from es.name_validation import fold_for_search
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_rules import TermRules
+from projections.rooms.domain.term_rules import EVERYONE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.columns import KINDS, NOTE, RESULTS
+from projections.rooms.history.columns import CONFIRMED, KINDS, NOTE, RESULTS
 from projections.rooms.history.occupants import RoomOccupants
 from projections.rooms.history.records import (
     TermRoomHistory,
@@ -68,6 +68,21 @@ class HistoryLookups(RoomOccupants):
     def bookings_of_owner(self, owner: str) -> list[Booking]:
         """Return a requester's bookings of all terms and states, oldest first."""
         return [self.booking(row) for row in self.rule_records.rows_by_owner.get(owner, ())]
+
+    def bookings_of_instructor(self, account: str) -> list[Booking]:
+        """Return the bookings of open terms that name an account, in all states, oldest first."""
+        rows: list[int] = []
+        for index in list(self._rows_by_account.values()):  # a copy, because another thread may apply an event
+            rows += index.get(account, ())
+        return [self.booking(row) for row in sorted(rows)]
+
+    def teaches_in_open_term(self, account: str) -> bool:
+        """Return whether an account is an instructor of a confirmed booking in a term that is open to everyone."""
+        for booking in self.bookings_of_instructor(account):
+            rules = self.rules(booking.term.name)
+            if booking.state == CONFIRMED and rules is not None and rules.open_to == EVERYONE:
+                return True
+        return False
 
     @property
     def pending_request_count(self) -> int:

@@ -202,7 +202,8 @@ class RequestHistory(HistoryLookups):
         self.decided.append(self.seq)
         requester = faculty_id, program_id, self._last_sent_names[faculty_id, program_id]
         self.asker.append(self.askers.intern_fields(Requester, requester))
-        parameters = term, classrooms, labs, partial, policy, hold_ms, events.recorded_requirements_of(record)
+        requirements = events.recorded_requirements_of(record)
+        parameters = term, classrooms, labs, partial, policy, hold_ms, requirements
         self.wish.append(self.wishes.intern_fields(RequestParameters, parameters))
         self._release_numbers.append(0)
         self._request_keys += request_id_key(request_id)
@@ -217,6 +218,8 @@ class RequestHistory(HistoryLookups):
             self._assign_rooms(row, record, self.terms[term])
         elif record.code == NO_SUCH_ROOM:
             self.unsatisfiable.add(row)
+        if requirements is not None and requirements.accounts:
+            self._index_accounts(row)
         return row
 
     def _assign_rooms(self, row: int, reserved_event: events.Reserved, term: TermRoomHistory) -> None:
@@ -319,11 +322,14 @@ class RequestHistory(HistoryLookups):
     ) -> list[tuple[int, RoomReassignment]]:
         """Add a version of a request, and return the rooms that it leaves and gets."""
         old_placements = self.placements(row, self.seq)
+        old_accounts = (self.parameters_of(row).fit or ANY).accounts
         versions = self.versions.setdefault(row, [AllocationVersion(self.decided[row], self.wish[row], old_placements)])
         self.wish[row] = self.wishes.intern(
             self.parameters_of(row)._replace(fit=None if requirements == ANY else requirements)
         )
         versions.append(AllocationVersion(self.seq, self.wish[row], placements))
+        if requirements.accounts != old_accounts:
+            self._index_accounts(row, old_accounts)
         self._rows_by_correction[self.seq].add(row)
         self.corrected[row] = {placement.room for placement in placements}
         term.shared.update(
@@ -346,6 +352,7 @@ class RequestHistory(HistoryLookups):
                 self.result[row] = RESULTS.index(CLOSED)
                 del self._active_row_by_transaction[self._transaction_key(row)]
         self.wishes.close_term(term.name)
+        self._rows_by_account.pop(term.name, None)
         return term.name
 
 
