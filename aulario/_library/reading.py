@@ -128,6 +128,7 @@ def _to_booking(history: RequestHistory, allocation: Allocation) -> Booking:
         rooms=(*allocation.classrooms, *allocation.mobile, *allocation.labs),
         meetings=tuple(sorted(meetings, key=lambda meeting: meeting.start)),
         details=dict(booking.requirements.details),
+        accounts=booking.requirements.accounts,
         person=allocation.person,
         confirmed_at=local_datetime(allocation.confirmed),
         ended_at=None if allocation.ended is None else local_datetime(allocation.ended),

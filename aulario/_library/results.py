@@ -68,6 +68,7 @@ class Booking:
     confirmed_at: datetime
     ended_at: datetime | None
     receipt: Receipt
+    accounts: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -27,7 +27,7 @@ from ops.terminal.exit_codes import USAGE, CommandExit
 _NAMES: Final = ("change_id", "group", "id", "program", "reason", "room", "term")
 _ARGUMENT_OF_OPTION: Final = {
     "--from": "first", "--need": "needs", "--on": "on", "--prefer": "prefers", "--until": "last", "--weeks": "weeks",
-    "--when": "when", "CLASSROOMS": "classrooms", "LABS": "labs", "--detail": "details",
+    "--when": "when", "CLASSROOMS": "classrooms", "LABS": "labs", "--detail": "details", "--account": "accounts",
 }  # fmt: skip
 """The commands' code checks most values, and its errors name options."""
 

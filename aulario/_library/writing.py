@@ -26,7 +26,7 @@ from ops.log.reader import is_standalone_log
 from ops.rooms.bookings.amend_request import NewValues, build_amendment_command
 from ops.rooms.correction_submission import ENGLISH
 from ops.rooms.options.correction_scope import ScopeOptions
-from ops.rooms.options.request_options import DayOptions, RequestOptions
+from ops.rooms.options.request_options import DayOptions, RequestOptions, parse_account_options
 from ops.services.booking_editor import build_release_command, release_needs_calendar
 from ops.services.correction_scope import InvalidCorrection
 from ops.services.logged_settings import current_configuration
@@ -74,6 +74,7 @@ class Call(msgspec.Struct, kw_only=True):
     group: str | None = None
     name: str | None = None
     details: dict[str, str] | None = None
+    accounts: tuple[str, ...] | None = None
     when: str | None = None
     weeks: str | None = None
     on: date | None = None
@@ -100,6 +101,8 @@ class Call(msgspec.Struct, kw_only=True):
     def correction_id(self) -> str:
         """Return an id that covers all arguments, because the primary repeats its first reply to any use of an id."""
         arguments = {name: value for name, value in msgspec.structs.asdict(self).items() if name != "is_retry"}
+        if self.accounts is None:  # a retry must get the id that release 0.4.0 gave the call
+            del arguments["accounts"]
         return str(uuid5(NAMESPACE_OID, msgspec.json.encode(arguments, order="sorted").decode()))
 
 
@@ -149,9 +152,12 @@ class Writer(Reader):
             needs=call.needs,
             name=call.name,
             restores=False,
+            accounts=None if call.accounts is None else parse_account_options(call.accounts),
         )
         if not values.retry_options() and scope.first == scope.last:
-            raise InvalidArgument("nothing to change; give when, seats, needs, name, details, weeks, first or last")
+            raise InvalidArgument(
+                "nothing to change; give when, seats, needs, name, details, accounts, weeks, first or last"
+            )
         base = self._empty_correction(call, call.reason or values.default_reason)
         command, problem = self._plan(call, base, partial(build_amendment_command, values=values, scope=scope))
         return _encode_plan(call, command, problem)
@@ -200,6 +206,7 @@ class Writer(Reader):
             weeks=call.weeks,
             group=call.group,
             details=call.valid_details(),
+            accounts=call.accounts or (),
             transaction_id=call.id,
         )
         return options.build_request(self.cluster, call.term, DayOptions(call.first, call.last))

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
+from nodes.imports.courses.accounts import AccountsReader
 from nodes.imports.courses.cross_listing import cross_listing_columns
 from nodes.imports.courses.details import DetailsReader
 from nodes.imports.courses.enrollments import Enrollments
@@ -13,7 +15,7 @@ from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.sections import is_room_name
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.request_rows import CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
+from nodes.imports.request_rows import ACCOUNTS, CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
 from nodes.imports.tables.columns import BUILDING, LABELS, ROOM, cache_by_cells, cell_at
 from nodes.imports.tables.table_detection import DetectedTable
 from projections.rooms.domain.requirements import ANY
@@ -34,6 +36,7 @@ class RequestBuilder:
         self.enrollments = Enrollments(table, notes)
         self._enrollments_without_notes = Enrollments(table, Diagnostics())
         self._details_reader = DetailsReader(table, notes)
+        self._accounts_reader = AccountsReader(table, notes)
         self._id_columns = [*table.column_indexes(CRN), *table.extra_column_indexes(ROW_ID)]
         self._room_columns = table.extra_column_indexes(ROOM)
         # A column such as `Location` that names none of the term's buildings holds campuses.
@@ -70,6 +73,8 @@ class RequestBuilder:
             requirements = requirements._replace(details=details)
         row_id = next(filter(None, (cell_at(rows[0], index) for index in self._id_columns)), "")
         stated = self._stated_fields_with_seats if seats or self.enrollments.is_stated(rows) else self._stated_fields
+        if (accounts := self._accounts_reader.read(rows)) is not None:
+            requirements, stated = requirements._replace(accounts=accounts), _with_accounts(stated)
         fit = None if requirements == ANY else requirements
         return ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
 
@@ -93,3 +98,8 @@ class RequestBuilder:
         preferences = self._table.column_indexes(PREFERENCES)
         buildings = [*preferences, *self._table.extra_column_indexes(BUILDING)]
         return self._room_finder.room_ids(rows, preferences, buildings) if preferences and len(buildings) > 1 else ()
+
+
+@lru_cache(maxsize=8)  # the requests of a list share their sets
+def _with_accounts(stated_fields: frozenset[str]) -> frozenset[str]:
+    return stated_fields | {ACCOUNTS}

@@ -57,8 +57,8 @@ DETAIL_PREFIX: Final = "detail:"
 """The start of a detail's column title in Aulario's exports."""
 
 DETAIL_FIELDS: Final = (TITLE, INSTRUCTOR, CONTACT, NOTE, DETAIL)
-ROW_ID, DURATION = "id", "duration"
-EXTRA_FIELDS: Final = (*DETAIL_FIELDS, ROOM, BUILDING, ROW_ID, DURATION)
+ROW_ID, DURATION, ACCOUNTS = "id", "duration", "accounts"
+EXTRA_FIELDS: Final = (*DETAIL_FIELDS, ACCOUNTS, ROOM, BUILDING, ROW_ID, DURATION)
 """The fields that do not identify a request. See `extra_columns`."""
 
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")

@@ -17,7 +17,7 @@ from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.sections import ImportedSection, is_room_name
 from nodes.imports.files.tables import Row
 from nodes.imports.list_options import TermDetails
-from nodes.imports.request_rows import INSTRUCTOR, ParsedRequestRow
+from nodes.imports.request_rows import ACCOUNTS, INSTRUCTOR, ParsedRequestRow
 from nodes.imports.tables.cells import is_placeholder, means_no, word_set, words_in
 from nodes.imports.tables.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
 from nodes.imports.tables.table_detection import DetectedTable
@@ -218,7 +218,11 @@ def build_combined_request(
         needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
         wishes=(),
         also=tuple(names)[1:],
+        accounts=tuple(sorted({account for requirements in all_requirements for account in requirements.accounts})),
     )
+    stated = frozenset(name for member in members for name in member.stated or ())
+    if not all(member.has_stated_field(ACCOUNTS) for member in members):  # an unreadable cell removes nobody
+        stated -= {ACCOUNTS}
     first = members[0]
     transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, fit))
     preferences = dict.fromkeys(label for requirements in all_requirements for label in requirements.wishes)
@@ -226,7 +230,7 @@ def build_combined_request(
         line=min(member.line for member in members),
         transaction_id=transaction_id,
         fit=fit._replace(wishes=tuple(preferences)),
-        stated=frozenset(name for member in members for name in member.stated or ()),
+        stated=stated,
         members=tuple(names.values()),
     )
 

@@ -11,6 +11,7 @@ from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
 from nodes.imports.request_rows import (
+    ACCOUNTS,
     CONTACT,
     DETAIL,
     DETAIL_PREFIX,
@@ -39,6 +40,7 @@ _TITLES: Final = {
         "dozent enseignant",
         "name names primary nombre 1 2 3",
     ),
+    ACCOUNTS: ("accounts", ""),  # never `Email`: an unchanged nightly import must not begin to log addresses
     CONTACT: ("contact contacto", ""),
     NOTE: ("note notes notas observaciones", ""),
     DURATION: (

@@ -48,6 +48,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "unused_enrollment": "column {0} looks like an enrollment but is not used, so rooms of any size may be allocated",
     "larger_unused": "column {0} is not used, although it has a larger enrollment than the one requested",
     "unread_enrollment": "column {0} has no valid enrollment here, so the other enrollment is used",
+    "bad_account": "the accounts are ignored: write only full email addresses, such as ana@example.edu",
+    "many_accounts": "the accounts are ignored: list at most {0} for a section",
     "early_meeting": "a meeting starts before 06:00: check its times",
     "long_meeting": "a meeting lasts more than eight hours: check its times",
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
@@ -71,6 +73,9 @@ SENTENCES: Final[Mapping[str, str]] = {
     "repeated": "same request as an earlier row: each gets its own rooms",
     "no_enrollment": "enrollment unknown: a room of any size may be allocated",
     "larger_enrollment": "the enrollment is taken from column {0}, which has the larger number",
+    "stored_accounts": "the accounts in column {0} stay in the log permanently",
+    "unused_addresses": "column {0} has email addresses, which are not stored: to show lecturers their classes, "
+                        "choose it for accounts or title it accounts. Accounts stay in the log permanently",
     "long_detail": "the detail {0} is too long and was shortened",
     "many_details": "a request has at most {0} details: dropped {1}",
     "unnamed_detail": "a detail has no name and was dropped",
@@ -162,7 +167,7 @@ WARNINGS: Final = frozenset((
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "term_part", "extra_cells", "far_cells", "other_sheet_row", "unused_days", "unused_online",
-    "nameless_meeting",
+    "nameless_meeting", "bad_account", "many_accounts",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

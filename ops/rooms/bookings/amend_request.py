@@ -50,12 +50,15 @@ class NewValues(NamedTuple):
     needs: tuple[str, ...] | None
     name: str | None
     restores: bool
+    accounts: tuple[str, ...] | None = None
 
     def retry_options(self) -> list[str]:
         values = {"--seats": self.seats, "--when": self.when, "--weeks": self.weeks, "--name": self.name}
         options = [pasteable_option(name, value) for name, value in values.items() if value is not None]
         options += [pasteable_option("--detail", f"{name}={text}") for name, text in self.details]
         options += [pasteable_option("--need", need) for need in self.needs or ()]
+        if self.accounts is not None:
+            options += [pasteable_option("--account", account) for account in self.accounts or ("",)]
         flags = {"--no-needs": self.needs == (), "--restore": self.restores}
         return options + [flag for flag, is_given in flags.items() if is_given]
 
@@ -64,7 +67,7 @@ class NewValues(NamedTuple):
         kinds = {
             "new enrollment": self.seats is not None,
             "new meeting times": self.when is not None or self.weeks is not None,
-            "new details": self.details or self.name is not None,
+            "new details": self.details or self.name is not None or self.accounts is not None,
             "new features": self.needs is not None,
             "meeting restored": self.restores,
         }
@@ -168,6 +171,7 @@ def build_amendment_command(
         details=values.details or None,
         needs=values.needs,
         name=values.name,
+        accounts=values.accounts,
     )
 
 

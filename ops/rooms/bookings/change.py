@@ -8,7 +8,7 @@ import click
 
 from es.name_validation import normalize_nfc
 from ops.rooms.options.read_position import read_position_option
-from ops.rooms.options.request_options import DayOptions, parse_detail_options
+from ops.rooms.options.request_options import DayOptions, parse_account_options, parse_detail_options
 from ops.terminal.options import DATE, NAME, ClusterOptions, cluster_options
 from ops.terminal.output import JSON, TABLE, output_option
 from projections.rooms.domain.catalog import SEATS_MAX
@@ -29,6 +29,13 @@ from projections.rooms.domain.catalog import SEATS_MAX
     multiple=True,
     metavar="NAME=TEXT",
     help="Store a text such as instructor=Ruiz; an empty TEXT removes it. May be repeated.",
+)
+@click.option(
+    "--account",
+    "accounts",
+    multiple=True,
+    metavar="EMAIL",
+    help="The instructors' new accounts; '' removes all. May be repeated.",
 )
 @click.option("--from", "first", type=DATE, metavar="DATE", help="The first day of the change (default: today).")
 @click.option("--until", "last", type=DATE, metavar="DATE", help="The last day of the change (default: the term's).")
@@ -74,6 +81,7 @@ def change(change_id: str, cluster: ClusterOptions, principal: str | None, outpu
         needs=options["needs"] if options["needs"] or options["drops_needs"] else None,
         name=options["name"] and normalize_nfc(options["name"]),
         restores=options["restores"],
+        accounts=parse_account_options(options["accounts"]) if options["accounts"] else None,
     )
     amend_request(
         change_id,

@@ -300,6 +300,8 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
         yield f"past         {printable_text(phrase)}"
     for name, text in lifecycle.details.items():
         yield printable_text(f"detail       {name}: {text}")
+    if lifecycle.fit and lifecycle.fit.accounts:
+        yield f"accounts     {', '.join(lifecycle.fit.accounts)}"
     if lifecycle.fit and lifecycle.fit.also:
         yield f"also         {printable_text('; '.join(lifecycle.fit.also))}"
     for seq, ts_us, sentence in explanation.steps:

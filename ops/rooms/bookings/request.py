@@ -74,6 +74,7 @@ EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
     metavar="NAME=TEXT",
     help="Store a text such as title=Midterm or instructor=Ruiz. May be repeated.",
 )
+@click.option("--account", "accounts", multiple=True, metavar="EMAIL", help="An instructor's account. May be repeated.")
 @click.option("--group", type=NAME, help="The section or purpose, to tell a program's requests apart.")
 @click.option("--review", is_flag=True, help="Show the proposed rooms before accepting; needs the faculty's key.")
 @click.option("--new", "is_new", is_flag=True, help="Skip the checks for a misspelled name or a duplicate request.")
@@ -260,6 +261,7 @@ def _requirement_options(requirements: Requirements | None) -> Iterator[str]:
     yield "--whole-term" if requirements.since == WHOLE_TERM else ""
     yield pasteable_option("--group", requirements.group) if requirements.group else ""
     yield from (pasteable_option("--detail", f"{name}={text}") for name, text in requirements.details)
+    yield from (pasteable_option("--account", account) for account in requirements.accounts)
 
 
 def _result_lines(

@@ -19,6 +19,7 @@ from ops.services.new_requests import apply_date_range, validate_details
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, require_valid_name
 from ops.terminal.output import printable_text
+from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.requirements import NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -58,6 +59,13 @@ def parse_detail_options(values: Sequence[str]) -> NamedTexts:
         raise click.UsageError(f"--detail: {printable_text(str(error))}") from None
 
 
+def parse_account_options(values: Sequence[str]) -> tuple[str, ...]:
+    try:
+        return parse_accounts(*values)
+    except InvalidAccounts as error:
+        raise click.UsageError(f"--account: {error}") from None
+
+
 class RequestOptions(NamedTuple):
     """The arguments and options that describe a single request."""
 
@@ -76,11 +84,12 @@ class RequestOptions(NamedTuple):
     review: bool = False
     is_new: bool = False
     is_random: bool = False
+    accounts: tuple[str, ...] = ()
 
     @property
     def has_requirements(self) -> bool:
         has_times = self.when is not None or self.weeks is not None
-        return has_times or bool(self.seats or self.needs or self.wishes or self.group or self.details)
+        return has_times or bool(self.seats or self.needs or self.wishes or self.group or self.details or self.accounts)
 
     def build_request(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> ProgramRequest:
         """Return the request that the options describe. Raise UsageError if they are invalid."""
@@ -143,6 +152,7 @@ class RequestOptions(NamedTuple):
             weeks=weeks,
             dates=dates,
             details=self.details,
+            accounts=parse_account_options(self.accounts),
         )
         if days.first or days.last:
             with suppress(CommandExit):  # without a log on this machine, only the primary checks the days

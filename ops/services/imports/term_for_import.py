@@ -81,6 +81,8 @@ def inherit_denied_row_origin(
     if denial is not None and denial.state == DENIED and denial.term.name == request.term:
         names = section_name(request.program, requirements.group), *requirements.also
         origin = _origin_of_unbooked_row(history, denial, (faculty_id, names))
+        if origin and request.fit and not requirements.accounts:
+            request = request._replace(fit=requirements._replace(accounts=denial.requirements.accounts))
     return request._replace(fit=request.fit and request.fit._replace(origin=origin.to_stored() if origin else ()))
 
 

@@ -29,12 +29,12 @@ _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
 
 
-@added_fields("name", "room", "room_counts")
+@added_fields("name", "room", "room_counts", later=[("accounts",)])
 class Origin(NamedTuple):
     """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
 
     - `times`: the row's meetings (`stated_times`)
-    - `needs`, `details`: digests, which suffice to notice a change and do not repeat personal details
+    - `needs`, `details`, `accounts`: digests, which suffice to notice a change and do not repeat personal details
     - `members`: the faculty id and enrollment of each cross-listed section, in the order of their names
     - `list_name`, `row_id`: the name that the user gave the list, and the row's own id
     - `replaces`: the events that decided the row's earlier requests
@@ -56,13 +56,18 @@ class Origin(NamedTuple):
     name: str = ""
     room: str = ""
     room_counts: tuple[int, ...] = ()
+    accounts: str = ""
 
     @staticmethod
     def of(requirements: Requirements) -> Origin:
         """Return the values of a row with these requirements."""
         needs = short_digest("\n".join(sorted(requirements.needs)))
         details = tuple((name, short_digest(text)) for name, text in requirements.details if text)
-        return Origin(stated_times(requirements), requirements.seats, needs, details)
+        origin = Origin(stated_times(requirements), requirements.seats, needs, details)
+        return origin.with_accounts(requirements.accounts)
+
+    def with_accounts(self, accounts: tuple[str, ...]) -> Origin:
+        return self._replace(accounts=short_digest(" ".join(accounts))) if accounts or self.accounts else self
 
     def to_stored(self) -> NamedTexts:
         texts = {
@@ -76,6 +81,7 @@ class Origin(NamedTuple):
             "name": self.name,
             "room": self.room,
             "room_counts": " ".join(map(str, self.room_counts)),
+            "accounts": self.accounts,
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
         return tuple(sorted(pair for pair in (*texts.items(), *_format_time_fields(self.times), *details) if pair[1]))
@@ -109,6 +115,7 @@ class Origin(NamedTuple):
                 get("name", ""),
                 get("room", ""),
                 tuple(map(int, get("room_counts", "").split())),
+                get("accounts", ""),
             )
         except (KeyError, ValueError):
             return None

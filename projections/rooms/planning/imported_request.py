@@ -15,8 +15,8 @@ class ImportedRequest(NamedTuple):
     - `transaction_id`: derived from the term and the row's content, so that importing a file again is idempotent
     - `row_id`: the row's own id, such as a registration number; empty if it has none
     - `stated`: the fields that the list has a column for, among `seats`, `needs`, `wishes`, `rooms` (the numbers of
-      classrooms and labs), `dates` (weeks or dates), `cross_listing` and `details.NAME`; None if that is unknown. An
-      empty cell states that there is no value, except for `seats`, where it means that the enrollment is not known
+      classrooms and labs), `dates` (weeks or dates), `cross_listing`, `accounts` and `details.NAME`; None if that is
+      unknown. An empty cell states that there is no value, except for `seats`, where it means an unknown enrollment
     - `members`: for a cross-listed class, the faculty id and enrollment of each section, in the order of `names`
     - `room`: the room that the row names, if it needs only one. `keeps_room` means that it should get that room
     """

@@ -22,6 +22,7 @@ from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.returning_rows import ReleasedSections
 from projections.rooms.planning.row_changes import (
+    ACCOUNTS,
     DATES,
     DETAILS,
     FACULTY,
@@ -199,7 +200,7 @@ class ListComparison:
                     has_classes and is_short_event(requirements),
                     "",
                     request.room if request.keeps_room else "",
-                )
+                ).with_accounts(requirements.accounts)
                 yield ListRow(index, request, request.names, origin)
 
     def _compare_untimed_row(self, request: ImportedRequest) -> RowComparison:
@@ -246,7 +247,12 @@ class ListComparison:
 
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
         replaces = tuple(booking.outcome.seq for booking in replaced)
-        return _with_origin(row.request, row.request.fit or ANY, row.origin._replace(replaces=replaces))
+        requirements, origin = row.request.fit or ANY, row.origin._replace(replaces=replaces)
+        if replaced and not row.request.has_stated_field(ACCOUNTS):  # a list without accounts removes none
+            accounts = set(requirements.accounts).union(*(booking.outcome.fit.accounts for booking in replaced))
+            requirements = requirements._replace(accounts=tuple(sorted(accounts)))
+            origin = origin.with_accounts(requirements.accounts)
+        return _with_origin(row.request, requirements, origin)
 
     def _report_conflict(
         self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
@@ -328,7 +334,7 @@ class ListComparison:
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""
-        if all(field == ROOM or field.startswith(DETAILS) for field in fields):
+        if all(field in (ROOM, ACCOUNTS) or field.startswith(DETAILS) for field in fields):
             return self._compare_unchanged(row, booking)  # these are no reason for a further room
         pending = self._merger.pending_fields(row, booking, fields)
         if not pending:
@@ -404,7 +410,7 @@ class ListComparison:
     def _compare_with_ended_request(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
         fields = self._merger.changed_fields(row, booking)
-        fields = [field for field in fields if field != ROOM and not field.startswith(DETAILS)]
+        fields = [field for field in fields if field not in (ROOM, ACCOUNTS) and not field.startswith(DETAILS)]
         has_new_times = HOURS in fields or DATES in fields
         changes = list(self._merger.describe(row, booking, fields))
         if booking.outcome.ending == CONFIRMED:
@@ -597,12 +603,19 @@ def _merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> L
         seats = max(old.seats, *(row.origin.seats for row in rows))
     requirements, first = lead.request.fit or ANY, booking.request.fit or ANY
     is_first = lead.names[0] == booking.names[0]
+    accounts = {account for row in rows for account in (row.request.fit or ANY).accounts}
+    changes_accounts = True
+    if {name for row in rows if row.request.has_stated_field(ACCOUNTS) for name in row.names} != set(booking.names):
+        # The class does not record which section gave each account, so a part of its sections can only add some.
+        changes_accounts = not accounts.issubset(booking.outcome.fit.accounts)
+        accounts.update(booking.outcome.fit.accounts)
     requirements = requirements._replace(
         seats=seats,
         needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in (row.request.fit or ANY).needs)))),
         group=first.group,
         also=first.also,
         details=requirements.details if is_first else (),
+        accounts=tuple(sorted(accounts)),
     )
     stated = lead.request.stated
     if stated is not None:
@@ -616,6 +629,7 @@ def _merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> L
         seats=seats,
         needs=values.needs,
         details=values.details,
+        accounts=values.accounts if changes_accounts else old.accounts,
         members=tuple(members.values()),
         room=lead.origin.room,
     )

@@ -26,6 +26,7 @@ from projections.rooms.state.term import Term
 
 SEATS, HOURS, DATES, ROOMS, NEEDS = "seats", "hours", "dates", "rooms", "needs"
 FACULTY: Final = "faculty"
+ACCOUNTS: Final = "accounts"
 ROOM: Final = "room"
 """The room that a row names. `ROOMS` is its numbers of classrooms and labs."""
 
@@ -70,7 +71,7 @@ class RowMerger:
         current = booking.outcome.fit
         fields = self._differing_fields(row, booking, Origin.of(current))
         has_needs = set((row.request.fit or ANY).needs) <= set(current.needs) or self._are_rooms_suitable(row, booking)
-        return has_needs and all(field == NEEDS or field.startswith(DETAILS) for field in fields)
+        return has_needs and all(field in (NEEDS, ACCOUNTS) or field.startswith(DETAILS) for field in fields)
 
     def may_change(self, row: ListRow, booking: TermBooking) -> bool:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
@@ -106,6 +107,9 @@ class RowMerger:
     def _differing_fields(self, row: ListRow, booking: TermBooking, old: Origin) -> list[str]:
         request, new, fields = row.request, row.origin, list[str]()
         room_counts = old.room_counts or booking.request.room_counts
+        states_accounts = bool(new.accounts) if request.stated is None else ACCOUNTS in request.stated
+        if states_accounts and new.accounts != old.accounts:
+            fields.append(ACCOUNTS)
         if new[:4] == old[:4] and request.room_counts == room_counts:
             return fields
         if new.seats != old.seats and request.has_stated_field(SEATS):
@@ -155,6 +159,8 @@ class RowMerger:
             fields.add(HOURS)
         if current.seats != imported.seats:
             fields.add(SEATS)
+        if current.accounts != imported.accounts:
+            fields.add(ACCOUNTS)
         # Until features could be amended, an import recorded new ones only in the origin.
         is_amended = booking.outcome.fit.needs != (booking.request.fit or ANY).needs
         if current.needs != imported.needs and (is_amended or is_requested_by_hand):
@@ -230,6 +236,7 @@ class RowMerger:
             seats=new.seats if SEATS in fields else old.seats,
             needs=new.needs if NEEDS in fields else old.needs,
             details=tuple(sorted(details.items())),
+            accounts=new.accounts if ACCOUNTS in fields else old.accounts,
             row_id=new.row_id or old.row_id,
             replaces=old.replaces,
             is_beside_classes=new.is_beside_classes or is_short_class,
@@ -246,6 +253,7 @@ class RowMerger:
             seats=row.origin.seats if SEATS in fields else None,
             details=tuple(_row_details(row, fields)) or None,
             origin=origin.to_stored(),
+            accounts=(row.request.fit or ANY).accounts if ACCOUNTS in fields else None,
         )
         if SECTIONS in fields:
             amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
@@ -275,6 +283,7 @@ class RowMerger:
             else requirements.wishes or current.wishes,
             group=requirements.group,
             also=requirements.also,
+            accounts=requirements.accounts if ACCOUNTS in fields else current.accounts,
             details=tuple(sorted(pair for pair in details.items() if pair[1])),
             term_start=requirements.term_start or current.term_start,
         )
@@ -302,6 +311,8 @@ class RowMerger:
             yield FieldChange(NEEDS, current.needs, requirements.needs, NEEDS in conflicts)
         if ROOM in fields:
             yield FieldChange(ROOM, self._current_rooms(booking), (row.origin.room,), ROOM in conflicts)
+        if ACCOUNTS in fields:
+            yield FieldChange(ACCOUNTS, current.accounts, requirements.accounts, ACCOUNTS in conflicts)
         for name, text in _row_details(row, fields):
             yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)
 

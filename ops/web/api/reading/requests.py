@@ -64,6 +64,7 @@ class RequestRow(Struct, omit_defaults=True):
     dates: Annotated[list[str] | None, Meta(description="Meetings given by date, or moved to another time.")] = None
     cancelled: Annotated[Sequence[str] | None, Meta(description="The days on which a series does not meet.")] = None
     details: Details = None
+    accounts: Annotated[Sequence[str] | None, Meta(description="The instructors' addresses; omitted if none.")] = None
     name: Annotated[str | None, Meta(description="The displayed name, if it was changed.")] = None
     person: Annotated[str | None, Meta(description="The person or token that made the request.")] = None
     display_name: DisplayName = ""
@@ -83,7 +84,7 @@ class RequestPage(Struct):
 async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     """List requests and their current results, newest first.
 
-    A requester gets only their own, without details.
+    A requester gets only their own, without details or accounts.
     """
     api, faculty, limit = call.api, parameters.faculty, parameters.limit
     is_requester = call.person.is_requester
@@ -137,6 +138,7 @@ def _request_row(history: RequestHistory, request: RequestLifecycle, *, with_det
         dates=list(map(dated_span_text, requirements.dates)) or None,
         cancelled=requirements.cancelled or None,
         details=dict(requirements.details) or None if with_details else None,
+        accounts=requirements.accounts or None if with_details else None,
         name=requirements.name or None,
         person=history.person(request.number),
         display_name=request.display_label,

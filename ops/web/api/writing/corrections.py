@@ -30,6 +30,7 @@ from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, invalid_field_error
 from ops.web.api.writing.correction_id_reuse import CorrectionCalls, request_digest
 from ops.web.api.writing.fields import (
+    Accounts,
     DateList,
     Details,
     FacultyId,
@@ -41,6 +42,7 @@ from ops.web.api.writing.fields import (
     parse_details,
     parse_hours,
     parse_weeks,
+    validate_accounts,
     validate_name,
     validate_names,
 )
@@ -91,6 +93,7 @@ class Amendment(Input):
     dates: Annotated[DateList | None, Meta(description="Replace the meetings on the correction's dates.")] = None
     cancel: Annotated[bool, Meta(description="Cancel the meetings on the correction's dates.")] = False
     details: Annotated[Details | None, Meta(description="The details to set; an empty text removes one.")] = None
+    accounts: Accounts | None = None
     restore: Annotated[bool, Meta(description="Restore the cancelled or moved meeting of the date `on`.")] = False
     needs: Annotated[Labels | None, Meta(description="All required features; an unsuitable room is left.")] = None
     name: Annotated[_Text | None, Meta(description="The name to display; empty for the program's again.")] = None
@@ -275,6 +278,7 @@ def _parse_amendments(body: Correction) -> Iterator[commands.Amendment]:
             dates=None if amendment.dates is None else parse_dates(f"{field}.dates", amendment.dates),
             cancels=amendment.cancel,
             details=None if amendment.details is None else parse_details(f"{field}.details", amendment.details),
+            accounts=None if amendment.accounts is None else validate_accounts(f"{field}.accounts", amendment.accounts),
             needs=None if amendment.needs is None else validate_names(f"{field}.needs", amendment.needs),
             name=amendment.name and validate_name(f"{field}.name", amendment.name),
         )

@@ -12,6 +12,7 @@ from ops.services.new_requests import validate_details
 from ops.web.api.endpoints import Name
 from ops.web.api.problems import invalid_field_error
 from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
 from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, LABELS_ASKED_MAX, MEETINGS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import DatedSpan, NamedTexts, parse_dated_span
@@ -34,6 +35,7 @@ DateList = Annotated[
     list[Annotated[str, Meta(pattern=f"^[0-9]{{4}}-[0-9]{{2}}-[0-9]{{2}} {_TIME}-{_TIME}$")]],
     Meta(min_length=1, max_length=DATES_MAX, description="Meetings by date, such as `2026-10-14 08:00-09:50`."),
 ]
+Accounts = Annotated[list[str], Meta(description="All instructors' email addresses. They stay in the log permanently.")]
 Details = Annotated[dict[str, str], Meta(max_length=DETAILS_MAX, description="Texts by name, such as `title`.")]
 
 
@@ -79,4 +81,11 @@ def parse_details(field: str, details: Mapping[str, str]) -> NamedTexts:
     try:
         return validate_details(details.items())
     except ValueError as error:
+        raise invalid_field_error(field, str(error)) from None
+
+
+def validate_accounts(field: str, addresses: list[str]) -> tuple[str, ...]:
+    try:
+        return parse_accounts(*addresses)
+    except InvalidAccounts as error:
         raise invalid_field_error(field, str(error)) from None

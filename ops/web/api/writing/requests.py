@@ -27,6 +27,7 @@ from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, invalid_field_error, not_found_error
 from ops.web.api.writing.fields import (
+    Accounts,
     DateList,
     Details,
     FacultyId,
@@ -38,6 +39,7 @@ from ops.web.api.writing.fields import (
     parse_details,
     parse_hours,
     parse_weeks,
+    validate_accounts,
     validate_name,
     validate_names,
 )
@@ -86,6 +88,7 @@ class RoomRequest(Input):
     whole_term: Annotated[bool, Meta(description="In a running term, include the days that are over.")] = False
     dates: DateList | None = None
     details: Details = msgspec.field(default_factory=dict)
+    accounts: Accounts = msgspec.field(default_factory=list)
     group: Annotated[Name | None, Meta(description="The section.")] = None
     hold: Annotated[bool, Meta(description="Only hold the rooms, for five minutes or until you answer.")] = False
     room: Annotated[Name | None, Meta(description="Exactly this room. A requester must name one.")] = None
@@ -203,6 +206,7 @@ def _parse_requirements(body: RoomRequest, calendar: TermCalendar | None) -> Req
         weeks=parse_weeks("weeks", body.weeks) or 0,
         dates=parse_dates("dates", body.dates or ()),
         details=parse_details("details", body.details),
+        accounts=validate_accounts("accounts", body.accounts),
     )
     return _apply_date_fields(requirements, body, calendar)
 

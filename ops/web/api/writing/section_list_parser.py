@@ -13,6 +13,7 @@ import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
+from nodes.imports.courses.accounts import read_accounts
 from nodes.imports.courses.details import fit_details_to_limits
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.sections import SkippedRow
@@ -76,6 +77,9 @@ class Section(Input):
         Meta(description="Texts such as `title` and `instructor`. An empty text or null removes one."),
     ] = None
     room: Annotated[_Integer | _Cell | None, Meta(description="The room that the section keeps if it fits.")] = None
+    accounts: Annotated[
+        list[str] | None, Meta(description="The instructors' email addresses. They stay in the log permanently.")
+    ] = None
 
 
 class SectionList(Input):
@@ -201,6 +205,11 @@ def _add_row_fields_to_request(
         stated.update(f"details.{name}" for name in details)
         texts = {name: text for name, text in details.items() if text}
         requirements = requirements._replace(details=fit_details_to_limits(texts, notes, Row(min(own_rows) + 1, [])))
+    if any(row.accounts is not None for row in rows.values()):
+        cells = [cell for row in rows.values() for cell in row.accounts or ()]
+        if (accounts := read_accounts(cells, notes, [Row(index + 1, []) for index in rows])) is not None:
+            requirements = requirements._replace(accounts=accounts)
+            stated.add("accounts")
     if any(row.dates for row in rows.values()):
         requirements = _apply_listed_dates(requirements, rows, calendar)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")

@@ -36,8 +36,8 @@ class ChangedValue(msgspec.Struct):
     field: Annotated[
         str,
         Meta(
-            description="`seats`, `times`, `rooms`, `room`, `needs`, `sections` (names), `faculty`, `list` or "
-            "`details.NAME`."
+            description="`seats`, `times`, `rooms`, `room`, `needs`, `sections` (names), `faculty`, `list`, "
+            "`accounts` or `details.NAME`."
         ),
     ]
     before: str
