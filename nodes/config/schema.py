@@ -486,7 +486,9 @@ MAIL: Mapping[str, ConfigKey] = {
     "password_file": ConfigKey(_check_path, _PATH, "file with its password"),
     "ca": ConfigKey(_check_path, _PATH, "CA certificate file for the relay, if the system does not trust its CA"),
     "sender": ConfigKey(_check_sender, "address", "the sender, optionally as `Name <address>`; required"),
-    "domain": ConfigKey(_check_domain, "domain", "completes a requester's name that is not an address"),
+    "domain": ConfigKey(
+        _check_domain, "domain", "completes a name that is not an address; instructors get mail only within it"
+    ),
     "url": ConfigKey(_check_site_url, "`https://HOST`", "where users open the pages, for links; required"),
     "language": ConfigKey(_choice_checker(*MAIL_LANGUAGES), _format_choices(MAIL_LANGUAGES), "language of messages"),
     "faculties": ConfigKey(_check_mailboxes, "table of id = address", "each faculty's mailbox"),

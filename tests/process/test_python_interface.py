@@ -57,6 +57,15 @@ def connect_with(config, directory):
     return aulario.connect(directory / "other.toml")
 
 
+def test_accounts_are_set_and_removed(client, name):
+    booked = client.book(name, faculty=1, term="T", when="Su 6-7", accounts=["Ana@example.edu"])
+    assert client.bookings(program=name)[0].accounts == ("ana@example.edu",)
+    with pytest.raises(aulario.InvalidArgument, match="accounts: Ruiz is not"):
+        client.change(booked.id, faculty=1, accounts=["Ruiz"])
+    client.change(booked.id, faculty=1, accounts=[])
+    assert client.bookings(program=name)[0].accounts == ()
+
+
 def test_booking_is_changed_released_and_read_at_each_moment(client, name):
     booked = client.book(name, faculty=1, term="T", when="Mo 8-10", seats=20, details={"a=b": "c"})
     [first] = client.bookings(program=name)

@@ -19,6 +19,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
+from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 from tests.replay.third_level_history import IMPORTED, OPERATOR
 
@@ -51,6 +52,13 @@ def restored_history(name: str) -> RequestHistory:
             assert state_digest(restored) == state_digest(replayed)
     assert isinstance(restored, RequestHistory)
     return restored
+
+
+def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> None:
+    history = restored_history("rooms-accounts")
+    [taught], [denied] = map(history.bookings_of_instructor, (INSTRUCTOR, FORMER))
+    assert (taught.requirements.cancelled, denied.state) == (("2034-08-14",), "denied")
+    assert history.directory.personal_feed(INSTRUCTOR) is not None
 
 
 def test_stored_snapshots_of_layout_2_equal_a_replay_of_their_log() -> None:

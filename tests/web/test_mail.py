@@ -72,7 +72,7 @@ def test_request_approval_and_closure_give_one_message_each(campus, server):
         ("ana@example.edu", "Room booking changed: Cálculo, defensa"),
     ]
     assert "Where: Ceiba\nThe request was approved.\n" in approval.get_content()
-    assert "Nogal instead of Ceiba\n" in closure.get_content()
+    assert "Nogal instead of Ceiba.\n" in closure.get_content()
     assert len({message["Message-ID"] for message in server.messages}) == 4
     assert campus.metric("aulario_pending_requests") == pending_count
     site = Site(campus.cluster)

@@ -40,7 +40,7 @@ from projections.rooms.decisions.read_position import overtaking_seq
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
-from projections.rooms.directory.grants import LINK, Grant, grant_id_of
+from projections.rooms.directory.grants import FEED, LINK, PERSON, Grant, grant_id_of
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
@@ -178,15 +178,23 @@ class DirectoryLoad(RoomsLoad):
             position = events.MailPositionSaved("simulated", str(-name), MAIL_LEASE_MS, seq, seq, is_finished=True)
             yield build_change_command(position)
             # In random order, because most schedules end before the round does.
-            scripts = self._generate_request_commands, self._generate_undo_commands, self._generate_conditional_changes
+            scripts = (
+                self._generate_request_commands,
+                self._generate_undo_commands,
+                self._generate_instructor_commands,
+                self._generate_conditional_changes,
+            )
             for script in self.random.sample(scripts, len(scripts)):
                 yield from script(name)
 
-    def _generate_request_commands(self, name: int) -> Script:
-        """Ask for a room, and end the latest request of either interface in one of the ways that it can end."""
+    def _open_term_with_rules(self) -> Script:
         yield OpenTerm("open with rules", RULED_TERM, (SEMINAR_ROOM,), REGISTRAR)
         yield SetTermDates("dates with rules", RULED_TERM, REGISTRAR, str(MONDAY), str(MONDAY + timedelta(weeks=8)))
         yield SetTermRules("rules", RULED_TERM, REGISTRAR, EVERYONE, lock_past=True)
+
+    def _generate_request_commands(self, name: int) -> Script:
+        """Ask for a room, and end the latest request of either interface in one of the ways that it can end."""
+        yield from self._open_term_with_rules()
         for _ in range(3):
             number = next(self._request_ids)
             meeting = str(MONDAY + timedelta(number % 50)), 600, 660
@@ -208,6 +216,26 @@ class DirectoryLoad(RoomsLoad):
                     ),
                 )
             )
+
+    def _generate_instructor_commands(self, name: int) -> Script:
+        """Cancel meetings of a class while the other interface gives it to a colleague. The audit checks who may."""
+        yield from self._open_term_with_rules()
+        accounts = (f"instructor{name}@example.edu",)
+        instructor = Attribution(accounts[0], PROXY, role=REQUESTER_ROLE)
+        requirements = Requirements(hours=parse_meeting_times(["MO 14:00-16:00"]), accounts=accounts)
+        yield Reserve(
+            "class", ADDED_FACULTY, "", 0, "course 0", RULED_TERM, 1, 0, fit=requirements, accept=True, by_name=True
+        )
+        amendment, number = Amendment(ADDED_FACULTY, "class"), next(self._request_ids)
+        change = CorrectPlacements(f"assign-{number}", RULED_TERM, faculty_actor(ADDED_FACULTY), "illness")
+        yield change._replace(amendments=(amendment._replace(accounts=accounts),))
+        first = MONDAY + timedelta(weeks=number % 8)
+        cancellation = change._replace(amendments=(amendment._replace(cancels=True),), attribution=instructor)
+        for last in (first + timedelta(weeks=1), first):
+            yield cancellation._replace(transaction_id=f"cancel-{number}", first=str(first), last=str(last))
+        secret_hash = _hash_secret(f"feed {number}")
+        feed = Grant(grant_id_of(secret_hash), FEED, instructor.name, secret_hash, subject=PERSON)
+        yield ChangeDirectory(f"feed-{number}", events.GrantCreated(feed), f"web:{-name}", instructor._replace(role=""))
 
     def _generate_undo_commands(self, name: int) -> Script:
         """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""

@@ -78,7 +78,14 @@ def _print_notes(config: ClusterConfig, settings: MailConfig) -> None:
     if config.logged.is_active and config.logged.format_level < MOMENTS_LEVEL:
         echo(f"note: no notices are sent, because {NOT_ACTIVATED_REASON}", err=True)
     if settings.domain is None:
-        echo("note: without mail.domain, only requesters whose name is an address get mail", err=True)
+        echo(
+            "note: without mail.domain, only requesters whose name is an address get mail, and instructors get none",
+            err=True,
+        )
     names = config.faculty_names()
     if missing := [f"{name} ({number})" for number, name in names.items() if number not in settings.faculties]:
         echo(f"note: mail.faculties has no mailbox for {printable_text(', '.join(missing))}", err=True)
+        echo(
+            "note: without a mailbox, requests go to the coordinators, or else to the operators",
+            err=True,
+        )

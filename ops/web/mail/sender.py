@@ -170,7 +170,9 @@ class MailSender:
             return
 
         first_seq, last_seq = position.first_seq, position.last_seq
-        drafts = await self._workers.call(partial(draft_messages, self._history, self._mail, first_seq, last_seq))
+        drafts = await self._workers.call(
+            partial(draft_messages, self._history, self._mail, first_seq, last_seq, self._config.web.people)
+        )
         saved = self._saved_position()
         if not drafts and saved is not None and saved.is_finished:
             self._next_range = None

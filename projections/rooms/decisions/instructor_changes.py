@@ -15,7 +15,14 @@ from projections.rooms.decisions.room_requests import find_outcome
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingEffect, effect_between
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.term_rules import PAST_LOCKED, REQUESTER_ROLE, TERM_NOT_OPEN, RuleViolation, TermRules
+from projections.rooms.domain.term_rules import (
+    PAST_LOCKED,
+    REQUESTER_ROLE,
+    TERM_NOT_OPEN,
+    RuleViolation,
+    TermRules,
+    has_begun,
+)
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
@@ -52,7 +59,7 @@ def decide_instructor_change(
     if len(removed) != 1 or not _only_cancels(command, effect, str(removed[0].day)):
         reason = "an instructor may only cancel one future meeting at a time; ask the faculty for other changes"
         return refuse_command(command, FORBIDDEN, reason)
-    if Moment(removed[0].day, removed[0].start) <= now:
+    if has_begun(removed[0], now):
         violation = RuleViolation(PAST_LOCKED, {"date": str(removed[0].day)})
         return ReadResult(violation_result(command.transaction_id, violation))
     return decision

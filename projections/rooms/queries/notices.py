@@ -1,7 +1,7 @@
 """Internal: who must hear of the events in a range of the log, and about which bookings.
 
-A recipient is `faculty:ID` or `owner:NAME`. The result depends only on the log up to the range's last event, so any
-web interface can continue the mail of another.
+A recipient is `faculty:ID`, or `owner:NAME` for a requester or an instructor. The result depends only on the log up to
+the range's last event, so any web interface can continue the mail of another.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
-from projections.rooms.history.booking import BookingStep
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
 
@@ -40,19 +40,31 @@ class Notice(NamedTuple):
     change: BookingStep
     causes: list[BookingStep]
 
+    @property
+    def is_from_term_dates(self) -> bool:
+        return all(step.kind == "TermDated" for step in self.causes)
+
 
 def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict[str, list[Notice]]:
     """Return the notices about the events `first_seq` to `last_seq`, by recipient in sorted order."""
     causes_by_booking = defaultdict[tuple[str, int], list[BookingStep]](list)
+    replacements = defaultdict[int, list[Booking]](list)  # by the event that confirmed the replaced booking
     for seq in range(first_seq, last_seq + 1):
+        for replaced_seq in _replaced_classes(history, seq):
+            replacements[replaced_seq] += [step.after.at(last_seq) for step in history.steps_at(seq)]
         for recipient, step in addressed_steps(history, seq):
             causes_by_booking[recipient, step.after.row].append(step)
 
     now = history.moment(last_seq)
     notices: dict[str, list[Notice]] = {}
     for (recipient, _), causes in sorted(causes_by_booking.items()):
-        if notice := _build_notice(causes, last_seq, now):
-            notices.setdefault(recipient, []).append(notice)
+        if (notice := _build_notice(causes, last_seq, now)) is None:
+            continue
+        name, booking, own_notices = recipient.removeprefix(OWNER_PREFIX), notice.change.after, [notice]
+        if recipient.startswith(OWNER_PREFIX) and name != booking.owner:
+            own_notices = _notices_for_instructor(name, notice, replacements[booking.confirmed_seq], now)
+        if own_notices:
+            notices.setdefault(recipient, []).extend(own_notices)
     return notices
 
 
@@ -61,7 +73,14 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
     if history.event_type(seq) in _CHANGE_EVENTS:
         return True
     booking = history.booking_of_event(seq)
-    return booking is not None and bool(booking.owner)
+    return booking is not None and bool(booking.owner or _replaced_classes(history, seq))
+
+
+def _replaced_classes(history: RequestHistory, seq: int) -> tuple[int, ...]:
+    """If event `seq` confirms an import's new booking for a changed row, return `Origin.replaces`."""
+    booking = history.booking_of_event(seq) if history.event_type(seq) == "Confirmed" else None
+    origin = None if booking is None else booking.origin
+    return () if origin is None else origin.replaces
 
 
 def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:
@@ -78,11 +97,45 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
         steps = iter(history.steps_at(seq))
     for step in steps:
         booking = step.after
-        if booking.owner and step.role != REQUESTER_ROLE and owner_of(step.person or "") != booking.owner:
-            yield f"{OWNER_PREFIX}{booking.owner}", step
+        names = {booking.owner}
+        if is_change and _concerns_instructors(history, step):
+            names.update(step.before.requirements.accounts)
+        for name in names - {"", owner_of(step.person or "")}:
+            yield f"{OWNER_PREFIX}{name}", step
         is_new_request = event_type == "Reserved" and booking.is_pending_request
-        if is_new_request or (is_change and booking.confirmed_seq and is_operator(step.actor)):
+        if is_new_request or (
+            is_change and booking.confirmed_seq and (is_operator(step.actor) or is_by_instructor(step))
+        ):
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
+
+
+def is_by_instructor(step: BookingStep) -> bool:
+    return step.role == REQUESTER_ROLE and owner_of(step.person or "") != step.after.owner
+
+
+def _concerns_instructors(history: RequestHistory, step: BookingStep) -> bool:
+    booking = step.before
+    if not (booking.requirements.accounts and booking.confirmed_seq):
+        return False
+    # An import may move a class that it has only just booked.
+    is_first_import = step.import_id is not None and step.import_id == booking.step_at(booking.number).import_id
+    return history.is_published(booking.term.name, step.seq) and not is_first_import
+
+
+def _notices_for_instructor(account: str, notice: Notice, replacements: list[Booking], now: Moment) -> list[Notice]:
+    """Keep a notice only if it changes the meetings of a class that the account still teaches."""
+    notices = [notice]
+    # An import makes some changes by releasing a booking and making others. That does not cancel the class.
+    replacements = [booking for booking in replacements if booking.state == CONFIRMED]
+    if replacements:
+        notices = [Notice(CHANGED, BookingStep(notice.change.before, new), notice.causes) for new in replacements]
+    notices = [each for each in notices if account in each.change.after.requirements.accounts]
+    return [each for each in notices if each.kind == CANCELLED or _changes_meetings(each.change, now)]
+
+
+def _changes_meetings(change: BookingStep, now: Moment) -> bool:
+    effects = net_effect(change, now), effect_of_new_dates(change, now)
+    return any(effect.removed or effect.added or effect.moved for effect in effects)
 
 
 def _steps_of_term_closing(history: RequestHistory, seq: int) -> Iterator[BookingStep]:

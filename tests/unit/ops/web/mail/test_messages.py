@@ -7,7 +7,6 @@ from email import message_from_bytes, policy
 
 import pytest
 
-from nodes.config.mail import MailConfig
 from ops.web.mail.messages import draft_messages
 from ops.web.mail.relay import Draft, build_message
 from projections.rooms.commands import (
@@ -15,74 +14,14 @@ from projections.rooms.commands import (
     Answer,
     Change,
     CloseTerm,
-    CorrectPlacements,
-    OpenTerm,
     Release,
-    Reserve,
     SetTermDates,
-    SetTermRules,
 )
-from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.attribution import PROXY, Attribution
-from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
-from tests.unit.rooms.directory.office import Office
+from tests.unit.ops.web.mail.campus import ANA, CONFIG, FACULTY, LUIS, OLGA, OPERATOR, TERM, Campus, lines_of
 
-TERM, OPERATOR, FACULTY = "2026-2", "operator:local", "faculty:1"
-OLGA, LUIS = Attribution("Olga Núñez", PROXY, role=OPERATOR), Attribution("Luis", PROXY, role=FACULTY)
-CONFIG = MailConfig(
-    "smtp.example.edu:587",
-    "rooms@example.edu",
-    "https://rooms.example.edu",
-    domain="example.edu",
-    language="en",
-    faculties={1: "science@example.edu"},
-)
-ANA = "owner:ana"
-
-
-class Campus(Office):
-    def __init__(self):
-        super().__init__()
-        self.set_log_time("2026-09-01 10:00")
-        self.change(FormatLevelRaised(2))
-        rooms = tuple(Room(name, "classroom", "Main", 40) for name in ("Ceiba", "Nogal", "Booth"))
-        self.run(OpenTerm("open", TERM, rooms, OPERATOR))
-        self.run(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18"))
-        self.run(SetTermRules("rules", TERM, OPERATOR, "everyone", without_approval=("Booth",)))
-        self.sent_seq = 0
-
-    def run(self, command):
-        count = len(self.batches)
-        answer = self.do(command)
-        assert len(self.batches) > count, answer
-
-    def ask(self, title="Thesis defense", name="Ana", room="Ceiba", day="2026-10-14"):
-        requirements = Requirements(dates=((day, 600, 720),))
-        request = Reserve(title, 1, "Science", 0, title, TERM, 1, 0, fit=requirements, planned=room, by_name=True)
-        self.run(request._replace(attribution=Attribution(name, PROXY, role="requester")))
-
-    def answer(self, accept=True, by=LUIS, reason=""):
-        self.run(Answer("Thesis defense", 1, accept, by, reason))
-
-    def book_course(self, name="Calculus", hours="MO 08:00-10:00"):
-        requirements = Requirements(20, hours=parse_meeting_times([hours]))
-        fields = {"fit": requirements, "planned": "Ceiba", "by_name": True, "accept": True}
-        self.run(Reserve(name, 1, "Science", 0, name, TERM, 1, 0, **fields))
-
-    def correct(self, by=OLGA, reason="painting", **fields):
-        self.run(CorrectPlacements(f"c{len(self.batches)}", TERM, by.role, reason, attribution=by, **fields))
-
-    def move(self, name="Calculus", room="Ceiba", to="Nogal", **fields):
-        self.correct(changes=(Change(1, name, room, to),), **fields)
-
-    def mail(self, config=CONFIG):
-        """Return the messages about the events since the last call."""
-        history = RequestHistory.of(self.batches)
-        first_seq, self.sent_seq = self.sent_seq + 1, history.seq
-        return draft_messages(history, config, first_seq, history.seq)
+CONTACT = "If this is a problem, contact Science."
 
 
 @pytest.fixture
@@ -90,17 +29,12 @@ def campus():
     return Campus()
 
 
-def lines_of(draft):
-    """Return the lines about the first booking, without its link."""
-    return draft.body.partition("\nhttps://")[0].splitlines()
-
-
 def test_request_approval_and_closure_reach_the_right_people(campus):
     campus.ask()
     [request] = campus.mail().values()
     assert request[:2] == ("science@example.edu", "Room request to answer: Thesis defense")
     booking = ["Thesis defense", "When: October 14, 10:00–12:00 (term 2026-2)"]
-    assert lines_of(request) == [*booking, "Where: Ceiba", "Requested by Ana. Please approve or reject it."]
+    assert lines_of(request)[:-1] == [*booking, "Where: Ceiba", "Requested by Ana."]
     [number] = [each.number for each in RequestHistory.of(campus.batches).pending_requests()]
     assert f"\nhttps://rooms.example.edu/solicitudes/{number}\n" in request.body
 
@@ -112,8 +46,8 @@ def test_request_approval_and_closure_reach_the_right_people(campus):
     campus.move("Thesis defense", closes=("Ceiba",))
     mail = campus.mail()
     assert list(mail) == [FACULTY, ANA]
-    assert lines_of(mail[ANA]) == [*booking, "Nogal instead of Ceiba"]
-    assert lines_of(mail[FACULTY]) == [*lines_of(mail[ANA]), "Changed by Olga Núñez.", "Reason: painting"]
+    assert lines_of(mail[ANA]) == [*booking, "Nogal instead of Ceiba.", "Ceiba is closed then.", CONTACT]
+    assert lines_of(mail[FACULTY]) == [*lines_of(mail[ANA])[:-1], "Changed by Olga Núñez.", "Reason: painting"]
 
 
 def test_requester_learns_neither_the_author_nor_the_reason_of_a_swap(campus):
@@ -124,7 +58,7 @@ def test_requester_learns_neither_the_author_nor_the_reason_of_a_swap(campus):
     campus.mail()
     swap = Change(1, "Thesis defense", "Ceiba", "Nogal"), Change(1, "Seminar", "Nogal", "Ceiba")
     campus.correct(reason="Eva cannot climb stairs", changes=swap)
-    assert lines_of(campus.mail()[ANA])[2:] == ["Nogal instead of Ceiba"]
+    assert lines_of(campus.mail()[ANA])[2:] == ["Nogal instead of Ceiba.", CONTACT]
 
 
 def expire(campus):
@@ -137,7 +71,7 @@ def expire(campus):
     ("end", "subject", "last_lines"),
     [
         (lambda campus: campus.answer(False, reason="exams"), "rejected", "was rejected.\nReason: exams"),
-        (lambda campus: campus.correct(closes=("Ceiba",)), "rejected", "the room is closed.\nhttps:"),
+        (lambda campus: campus.correct(closes=("Ceiba",)), "rejected", "the room is closed.\nYou can request"),
         (lambda campus: campus.run(CloseTerm(TERM, OPERATOR)), "rejected", "The term was closed"),
         (expire, "expired", "Nobody answered"),
     ],
@@ -162,7 +96,7 @@ def test_approval_with_another_room_is_one_notice(campus):
     [draft] = campus.mail().values()  # the faculty need not hear of a request that is already answered
     assert lines_of(draft)[2:] == [
         "Where: Nogal",
-        "Nogal instead of Ceiba",
+        "Nogal instead of Ceiba.",
         "The request was approved.",
         "Reason: larger",
     ]
@@ -199,7 +133,7 @@ def test_past_meetings_are_left_out(campus):
     campus.move(first="2026-10-19", last="2026-10-26")
     assert lines_of(campus.mail()[FACULTY])[1:3] == [
         "When: Mon 8:00–10:00, October 19 to December 14 (term 2026-2)",
-        "Nogal instead of Ceiba, October 19 to 26",
+        "Nogal instead of Ceiba, October 19 to 26.",
     ]
 
 
@@ -207,7 +141,12 @@ def test_meetings_that_are_left_without_a_room_are_named(campus):
     campus.book_course()
     days = {"first": "2026-10-12", "last": "2026-10-23"}
     campus.move(to=None, closes=("Ceiba", "Nogal", "Booth"), allow_unplaced=True, **days)
-    assert "Where: no room, October 12 to 19" in lines_of(campus.mail()[FACULTY])
+    assert lines_of(campus.mail()[FACULTY])[2:] == [
+        "Calculus has no room on Mon 8:00–10:00, October 12 to 19 (2 meetings), because Ceiba is closed.",
+        "Changed by Olga Núñez.",
+        "Reason: painting",
+        "Please find another room.",
+    ]
 
 
 def test_faculty_hears_of_an_enrollment_a_cancelled_meeting_and_a_release(campus):
@@ -244,17 +183,17 @@ def test_new_term_dates_are_news_only_for_the_bookings_that_lose_meetings(campus
     campus.mail()
     add_break(campus)
     [draft] = campus.mail().values()
-    assert draft[:2] == ("science@example.edu", "Room booking changed: Calculus")
-    assert lines_of(draft)[2:] == ["No longer meets October 12, 8:00–10:00, in Ceiba", "Changed by Olga Núñez."]
+    assert draft[:2] == ("science@example.edu", "No classes: October 12 (Strike)")
+    assert lines_of(draft) == ["No classes: October 12 (Strike).", "", "The meetings of one booking were updated:"]
 
 
 def test_new_term_dates_and_a_move_in_one_range_are_both_described(campus):
     campus.book_course()
     add_break(campus)
     campus.move()
-    assert lines_of(campus.mail()[FACULTY])[2:4] == [
-        "No longer meets October 12, 8:00–10:00, in Ceiba",
-        "Nogal instead of Ceiba, September 7 to December 14",
+    assert lines_of(campus.mail()[FACULTY])[4:6] == [
+        "No longer meets October 12, 8:00–10:00, in Ceiba.",
+        "Nogal instead of Ceiba, September 7 to December 14.",
     ]
 
 

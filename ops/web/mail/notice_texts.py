@@ -1,0 +1,160 @@
+"""Internal: say what happened to a booking, to which meetings, why, and what to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from ops.text.actors import person_in_words, role_in_words
+from ops.text.amendments import summarize_meetings
+from ops.text.dates import date_range_in_words, meeting_in_words, timestamp_in_words
+from ops.text.effects import effect_sentences, meeting_changes_in_words
+from ops.text.placements import booked_times_in_words
+from ops.text.reasons import translated_reason
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations
+from ops.web.rooms.views.own_bookings import reason_for_owner
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import NEVER
+from projections.rooms.domain.term_rules import BEGUN, ROOM_CLOSED, find_break
+from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries import notices
+from projections.rooms.queries.effects import net_effect, without_ended_meetings
+from projections.rooms.queries.notices import Notice
+
+_OWNER_TEXTS: Final = {
+    notices.APPROVED: "my_requests.steps.Confirmed",
+    notices.REJECTED: "my_requests.rejections.declined",
+    notices.EXPIRED: "mail.what.expired",
+    notices.CANCELLED: "my_requests.steps.Released",
+}
+
+
+def describe_notice(
+    history: RequestHistory, notice: Notice, now: Moment, translate: Translations, *, is_personal: bool
+) -> list[str]:
+    """Return the lines about one booking. `is_personal` means that its requester or instructor reads them."""
+    before, after = notice.change
+    has_ended = notice.kind in (notices.REJECTED, notices.EXPIRED, notices.CANCELLED)
+    state = without_ended_meetings((before if has_ended else after).to_state(), now)
+    when = booked_times_in_words(state.dated_times(state.meetings), translate)
+    rooms = abbreviate_room_ids([room.id for room in state.rooms_during(state.meetings)])
+    lines = [after.full_name, translate("mail.when", when=when, term=after.term.name)]
+
+    is_replacement = before.row != after.row  # it may have only a part of the old booking's meetings
+    if notice.kind == notices.CHANGED and not is_replacement:
+        lines += _describe_change(notice.change, now, translate, is_personal=is_personal)
+    else:
+        lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
+    if is_replacement:
+        return [*lines, translate("mail.what.replaced")]
+    if notice.kind == notices.APPROVED and after.revision_seqs:
+        change = BookingStep(after.at(after.confirmed_seq), after)
+        lines += _describe_change(change, now, translate, is_personal=is_personal)
+    lines += _describe_cause(history, notice, translate, is_personal=is_personal)
+    if notice.kind == notices.REQUESTED:
+        lines += _describe_request(after, translate)
+    elif notice.kind in (notices.REJECTED, notices.EXPIRED):
+        lines.append(translate("mail.next.request_again"))
+    elif lacks_room(notice, now):
+        lines.append(
+            translate("mail.next.ask_for_room" if is_personal else "mail.next.find_room", faculty=after.faculty)
+        )
+    elif is_personal and notice.kind != notices.APPROVED and not notice.is_from_term_dates:
+        lines.append(translate("mail.next.contact", faculty=after.faculty))
+    return lines
+
+
+def lacks_room(notice: Notice, now: Moment) -> bool:
+    return notice.kind == notices.CHANGED and net_effect(notice.change, now).unplaced is not None
+
+
+def describe_term_dates(change: BookingStep, translate: Translations) -> Iterator[str]:
+    """Yield a phrase for each break that was added or removed, and for a new first or last day."""
+    old, new, term = change.before.calendar, change.after.calendar, change.after.term.name
+    if old is None or new is None:
+        return
+    for key, breaks, others in (("break", new.breaks, old.breaks), ("no_break", old.breaks, new.breaks)):
+        for first, last, name in sorted(set(breaks) - set(others)):
+            yield translate(f"mail.dates.{key}", name=name, days=date_range_in_words(first, last, translate))
+    if (old.first, old.last) != (new.first, new.last):
+        yield translate("mail.dates.term", term=term, days=date_range_in_words(new.first, new.last, translate))
+
+
+def _describe_request(booking: Booking, translate: Translations) -> Iterator[str]:
+    if note := dict(booking.requirements.details).get("note"):
+        yield translate("mail.note", note=note)
+    if term_break := find_break(booking.requirements, booking.calendar):
+        yield translate("mail.in_break", name=term_break.name)
+    yield translate("mail.next.answer", time=timestamp_in_words(booking.deadline_us, translate))
+
+
+def _describe_change(change: BookingStep, now: Moment, translate: Translations, *, is_personal: bool) -> Iterator[str]:
+    for phrase in meeting_changes_in_words(notices.effect_of_new_dates(change, now), translate):
+        yield f"{phrase[0].upper()}{phrase[1:]}."
+
+    effect = net_effect(change, now)
+    unplaced_times = NEVER if effect.unplaced is None else effect.unplaced.times
+    lost_rooms = [move for move in effect.moved if not move.to and not move.when.times - unplaced_times]
+    rest = effect._replace(
+        moved=[move for move in effect.moved if move not in lost_rooms], unplaced=None, over_capacity=()
+    )
+    if is_personal:  # details are for staff
+        old = effect.old_requirements
+        rest = rest._replace(requirements=effect.requirements._replace(details=old.details, accounts=old.accounts))
+    if notices.is_visible(rest):
+        yield from effect_sentences(rest, translate)
+    if closed := _closed_rooms(change.after, rest):
+        yield translate("mail.closed", rooms=abbreviate_room_ids(closed), count=len(closed))
+
+    if effect.unplaced is not None:
+        meetings = effect.unplaced.occurrences()
+        when = (
+            meeting_in_words(meetings[0], translate)
+            if len(meetings) == 1
+            else summarize_meetings(effect.unplaced, translate)
+        )
+        text = translate("mail.no_room_on" if when else "mail.no_room", name=change.after.full_name, when=when)
+        if closed := _closed_rooms(change.after, effect._replace(moved=lost_rooms)):
+            text += translate("mail.because_closed", rooms=abbreviate_room_ids(closed), count=len(closed))
+        yield f"{text}."
+
+
+def _closed_rooms(booking: Booking, effect: BookingEffect) -> list[str]:
+    """Return the rooms that a booking leaves at times when they are closed."""
+    closures, catalog = booking.term.closures_at(booking.seq), booking.term.catalog_at(booking.seq)
+    closed = set()
+    for room, _, when in effect.moved:
+        if room is not None and room in catalog.ids:
+            parts = positions_in(catalog.bits[catalog.ids.index(room)])
+            if any(closures.get(part, NEVER).overlaps(when.times) for part in parts):
+                closed.add(room)
+    return sorted(closed)
+
+
+def _describe_cause(
+    history: RequestHistory, notice: Notice, translate: Translations, *, is_personal: bool
+) -> list[str]:
+    """Return the lines that say who did it and why. A lecturer learns no more of other people than on their pages."""
+    cause, rejection = notice.causes[0 if notice.kind == notices.APPROVED else -1], notice.change.after.rejection
+    lines = []
+    if cause.kind == "TermClosed":
+        lines.append(translate("mail.what.term_closed"))
+    elif rejection is not None and rejection.cause in (ROOM_CLOSED, BEGUN):
+        lines.append(translate("mail.what.room_closed" if rejection.cause == ROOM_CLOSED else "mail.what.begun"))
+    elif not is_personal:
+        who = person_in_words(history, cause.seq, translate) or role_in_words(history, cause.actor, translate)
+        lines.append(translate(f"mail.what.{notice.kind}", who=who))
+    elif notices.is_by_instructor(cause):
+        lines.append(translate("mail.what.by_instructor"))
+    elif notice.kind != notices.CHANGED:
+        lines.append(translate(_OWNER_TEXTS[notice.kind]))
+
+    if is_personal:
+        reasons = [reason_for_owner(history, step, translate) for step in notice.causes]
+    else:
+        reasons = [translated_reason(step.reason or "", translate) for step in notice.causes]
+    return lines + [translate("mail.reason", reason=reason) for reason in dict.fromkeys(reasons) if reason]
