@@ -76,7 +76,9 @@ def test_former_and_removed_instructors_get_nothing(campus):
 
 
 def test_changes_before_publication_are_no_news(campus):
-    campus.run(SetTermRules("hide", TERM, OPERATOR, "operators", published=False))
+    campus.run(SetTermDates("not begun", TERM, OPERATOR, first="2026-09-03"))
+    campus.mail()
+    campus.run(SetTermRules("hide", TERM, OPERATOR, "operators"))
     campus.move()
     campus.run(SetTermRules("show", TERM, OPERATOR, "everyone"))
     assert mail_of(campus) == {}
