@@ -254,8 +254,10 @@ class RequestColumns:
             self._active_row_by_transaction[self._transaction_key(row)] = row
         for term in self.terms.values():
             if term.closed_seq is None and self._has_accounts(term.name):
-                for row in self.rows_of_term(term.name):
-                    self._index_accounts(row)
+                # `rows_of_term` needs `seq`, which the caller sets only afterwards.
+                for row in range(self.row_count_until(term.opened_seq), len(self.decided)):
+                    if self.term_of(row) == term.name:
+                        self._index_accounts(row)
 
     def _has_accounts(self, term: str) -> bool:
         return any((parameters.fit or ANY).accounts for _, parameters in self.wishes.parameters_of_term(term))
