@@ -53,6 +53,7 @@ VERBS = {
     "log": _LazyCommand("ops.log.command:log", "Read a node's event log."),
     "mail": _LazyCommand("ops.web.mail.command:mail", "Check the settings for mail."),
     "metrics": _LazyCommand("ops.cluster.prometheus.gateway_command:metrics", "Serve a cluster's metrics on one port."),
+    "people": _LazyCommand("ops.rooms.people:people", "Give people roles, list them and remove them."),
     "program": _LazyCommand("ops.rooms.listings.program_list:program", "Show each program's requests and rooms."),
     "prometheus": _LazyCommand("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
     "release": _LazyCommand("ops.rooms.bookings.release:release", "Release the rooms of a confirmed transaction."),
@@ -101,7 +102,7 @@ SECTIONS = {
     ),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "join", "config", "keys", "mail", "engine", "server", "witness", "faculty"),
-    "Operate a cluster": ("status", "prometheus", "metrics", "switchover", "upgrade"),
+    "Operate a cluster": ("status", "people", "prometheus", "metrics", "switchover", "upgrade"),
     "Back up and recover": ("backup", "restore", "replace-machine", "accept-machine", "replace-witness"),
     "Test and measure": ("drill", "sim", "report"),
 }

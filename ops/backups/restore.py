@@ -16,6 +16,7 @@ from nodes.keys.key_management import create_missing_keys
 from nodes.replication.datadir import create_data_directories, restore_register
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.command import verify_copy
+from ops.backups.people import print_restored_people
 from ops.backups.web_files import print_restored_grants, read_web_backup, restore_grants
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
 from ops.cluster.machines.https import config_with_certificate
@@ -123,6 +124,7 @@ def restore(
 
     click.echo(f"{directory}: cluster {config.cluster_id}, {format_count(end_seq, 'event')}")
     print_restored_grants(grants, None if bundles else directory)
+    print_restored_people(grants.people)
     if config.mail is not None:
         click.echo("Mail is turned off. Unless this is a rehearsal, set enabled = true under [mail] in aulario.toml.")
     start = pasteable_command("up", [], pasteable_option("--dir", directory))

@@ -18,6 +18,7 @@ from msgspec import Meta, Struct
 from es.codec import BatchBuilder
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
+from ops.backups.people import later_changes_of_people
 from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
@@ -31,8 +32,9 @@ from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import format_count, printable_text
-from projections.rooms.directory.events import GrantsRevoked
+from projections.rooms.directory.events import DirectoryChange, GrantsRevoked
 from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
+from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.event_encoding import event_of
 from projections.rooms.events import NAME
@@ -41,6 +43,8 @@ from projections.rooms.history.store import RequestHistory
 FORMAT: Final = 2
 _RESTORED: Final = "restored"
 _ACTOR: Final = "operator"
+_EVENTS_PER_BATCH: Final = 32
+"""Few enough that the largest events fit."""
 
 
 class _Feed(Struct):
@@ -71,6 +75,7 @@ class RestoredGrants(NamedTuple):
     links: list[AccessGrant]
     tokens: list[_Token]
     is_known: bool
+    people: list[Person]
 
 
 def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> None:
@@ -126,7 +131,7 @@ def read_web_backup(target: Path) -> WebBackup | None:
 def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, directory: Path) -> RestoredGrants:
     """End the grants in the restored log except its feeds, and write the backup's other feeds to files.
 
-    The whole backup decides which feeds stay, so that restoring an earlier moment does not revive a revoked URL.
+    The whole backup decides which feeds and people stay, so that restoring an earlier moment revives no access.
     """
     data = config.server(config.preferred).data
     latest, restored = (
@@ -142,13 +147,18 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
 
     others = {grant.id: grant_from_log(grant) for grant in (*restored.grants.values(), *latest.grants.values())}
     others = {grant_id: grant for grant_id, grant in others.items() if grant.kind != FEED}
+    changes: list[DirectoryChange] = []
     if restored.is_active:
         ending_ids = sorted((others.keys() | revoked) - restored.revoked.keys())
-        call_in_child_process(data, partial(_append_revocations, data, ending_ids))
+        for start in range(0, len(ending_ids), REVOKED_AT_ONCE_MAX):
+            changes.append(GrantsRevoked(tuple(ending_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED))
+    changes += later_changes_of_people(restored, latest)
+    call_in_child_process(data, partial(_append_changes, data, changes))
     ended = [grant for grant in others.values() if grant.id not in revoked and not grant.has_expired]
     logged_tokens = [_Token(grant.name, list(map(str, grant.principals))) for grant in ended if grant.kind == TOKEN]
     links = [grant for grant in ended if grant.kind == LINK]
-    return RestoredGrants(kept, links, web.tokens if web else logged_tokens, web is not None or latest.is_active)
+    is_known = web is not None or latest.is_active
+    return RestoredGrants(kept, links, web.tokens if web else logged_tokens, is_known, latest.list_people())
 
 
 def _feeds_in_backup(web: WebBackup | None, latest: Directory) -> list[AccessGrant]:
@@ -165,15 +175,15 @@ def _read_directory_from_log(data: Path) -> Directory:
         return RequestHistory.of(committed_batches(log)).directory
 
 
-def _append_revocations(data: Path, grant_ids: list[str]) -> None:
-    """Append the events to a log that no server has opened yet, so that no interface ever accepts these grants."""
+def _append_changes(data: Path, changes: list[DirectoryChange]) -> None:
+    """Append the events to a log that no server has opened yet, so that no interface ever sees the earlier state."""
     with closing(LmdbLog.open(data)) as log:
-        for start in range(0, len(grant_ids), REVOKED_AT_ONCE_MAX):
+        for start in range(0, len(changes), _EVENTS_PER_BATCH):
             head = log.head()
             # The log's time must not advance: the next primary extends pending proposals by the time since.
             batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
-            revocation = GrantsRevoked(tuple(grant_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED)
-            batch.add_all(NAME, [event_of(revocation, _ACTOR, "")])
+            chunk = changes[start : start + _EVENTS_PER_BATCH]
+            batch.add_all(NAME, [event_of(change, _ACTOR, "") for change in chunk])
             append_committed_batches(log, iter([batch.seal()]))
 
 
@@ -194,7 +204,7 @@ def print_restored_grants(grants: RestoredGrants, directory: Path | None) -> Non
         click.echo("If a feed was revoked after this backup, its URL works again. Revoke it with:")
         click.echo(f"  {pasteable_command('web calendar revoke', ['ID'], dir_option)}")
     if grants.links:
-        click.echo("These sign-in links and sessions have ended. Create new links on the page Access:")
+        click.echo("These sign-in links and sessions have ended. Create new links on the page People:")
     for link in grants.links:
         click.echo(f"  {printable_text(link.describe())}")
     if grants.tokens:

@@ -11,6 +11,7 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.placements import closure_updates_in_words
 from ops.text.reasons import REVOKED, SIGNED_OUT, translated_reason
 from ops.text.requests import named_rooms, room_counts_in_words
+from ops.text.roles import roles_in_words
 from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.term_calendar import parse_date
@@ -112,6 +113,9 @@ def event_in_words(event: LogEvent, history: RequestHistory, translate: Translat
         key = "signed_out" if fields.get("reason") == SIGNED_OUT else event.type
         shown_names = names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], "…"]
         return translate(f"log.what.{key}", count=len(names), names=", ".join(shown_names))
+    if event.type == "RolesAssigned":
+        faculties = {**history.faculties, **history.directory.faculties}
+        fields["roles"] = roles_in_words(fields["roles"], faculties, translate)
     if event.type == "EpochStarted":
         return translate(f"log.epochs.{fields['cause']}", server=fields["primary"])
     if event.type == "InSyncChanged":

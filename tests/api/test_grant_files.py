@@ -121,7 +121,7 @@ def test_token_is_not_created_on_a_machine_without_a_server(directory):
     assert "on a server's machine" in refusal.stderr
 
 
-def test_restore_to_an_earlier_event_keeps_the_backups_feeds_and_ends_all_other_grants(directory, tmp_path):
+def test_restore_to_an_earlier_event_keeps_the_latest_feeds_and_people_and_ends_other_grants(directory, tmp_path):
     def new_feed(room):
         return urlsplit(api.run("web", "calendar", "new", room).strip()).path
 
@@ -130,7 +130,10 @@ def test_restore_to_an_earlier_event_keeps_the_backups_feeds_and_ends_all_other_
         feeds = [new_feed("B01-C01"), new_feed("B01-C02"), new_feed("B01-C03")]
         token = api.token("auditor:local", name="signs")
         cookie = Browser(api, "operator:local").invite("Ana", "lector").headers["Cookie"].partition("=")[2]
+        api.run("people", "add", "former@example.edu", "--as", "operator")
         moment = api.cluster.active()["commit"]
+        api.run("people", "remove", "former@example.edu")
+        api.run("people", "add", "new@example.edu", "--as", "reader")
         api.run("web", "calendar", "revoke", list_feeds(directory)[1].id)
         feeds.append(new_feed("B01-C04"))
     run(directory, "web", "calendar", "revoke", list_feeds(directory)[1].id)  # only a file records this one
@@ -139,6 +142,9 @@ def test_restore_to_an_earlier_event_keeps_the_backups_feeds_and_ends_all_other_
     restored = tmp_path / "restored"
     output = run(restored, "restore", tmp_path / "backup", "--at", moment).stdout
     assert "session Ana" in output and "token new signs" in output
+    assert "new@example.edu  auditor:local" in output and "former@" not in output
+    people = grants_of(restored).log.directory.list_people()
+    assert [(person.roles, person.is_blocked) for person in people] == [((), True), (("auditor:local",), False)]
     assert [room for room in ("C01", "C02", "C03", "C04") if room in output] == ["C01", "C04"]
     assert [grant.name for grant in grants_of(restored).list_valid_grants()] == ["B01-C01", "B01-C04"]
     with running(restored) as api:

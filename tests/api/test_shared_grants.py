@@ -176,7 +176,7 @@ def test_removing_a_person_ends_their_sessions_and_the_selected_grants_that_they
     token, feed = new_token(laptop, term), new_feed(laptop)
 
     page = operator.page(f"{LINKS}?persona={term}")
-    assert len(re.findall(r'name="revoca"', page)) == 4
+    assert len(re.findall(r'"checkbox" name="revoca"', page)) == 4
     operator.post(LINKS, retira=term, revoca=re.findall(r'name="revoca" value="(\w+)" checked', page))
     assert [browser.get("/sesion").status for browser in (laptop, phone, colleague)] == [303, 303, 204]
     assert submit_code(api, unused_code).status == 403

@@ -35,11 +35,12 @@ def test_each_role_books_for_its_faculties_and_only_operators_create_links(opera
 
 def test_revoked_link_ends_its_session_and_no_other(operator, term):
     first, second = (operator.invite(f"{term} <{name}>", "coordinador", 1) for name in ("Ana", "Luis"))
-    [link_id] = re.findall(rf'value="(\w+)" aria-label="Revoke: {term} &lt;Ana&gt;"', operator.page(LINKS))
+    page = operator.link(LINKS, f"{term} &lt;Ana&gt;")
+    [link_id] = re.findall(rf'value="(\w+)" aria-label="Revoke: {term} &lt;Ana&gt;"', operator.page(page))
     assert second.post(LINKS, revoca=link_id).status == 403
     assert operator.post(LINKS, revoca=link_id).status == 303
     assert (first.get("/sesion").status, second.get("/sesion").status) == (303, 204)
-    assert link_id not in operator.page(LINKS)
+    assert link_id not in operator.page(page)
 
 
 def test_coordinator_cannot_create_a_token_that_would_outlast_the_link(api, operator, term):
@@ -59,7 +60,7 @@ def test_coordinator_cannot_create_a_token_that_would_outlast_the_link(api, oper
     ],
 )
 def test_invalid_form_names_the_problem_and_creates_no_link(api, operator, fields, message):
-    before = operator.page(LINKS).count("Revoke: ")
+    before = operator.page(LINKS).count("<tr>")
     reply = operator.post(LINKS, **fields)
     assert (reply.status, message in reply.content.decode()) == (400, True)
-    assert operator.page(LINKS).count("Revoke: ") == before
+    assert operator.page(LINKS).count("<tr>") == before

@@ -23,7 +23,7 @@ EXPECTED = {
     "room check", "room close", "room move", "room reopen", "room swap", "room list", "room use", "room week",
     "room undo",
     "program list", "term open", "today", "dismiss", "change", "import", "undo-import",
-    "term rules", "approve", "reject",
+    "term rules", "approve", "reject", "people add", "people list", "people remove", "people unbind",
     "chat user", "chat censor", "chat advertise", "chat trace", "chat part", "chat standby",
     "chat group add", "chat group remove", "chat group list", "chat person add", "chat person remove",
     "chat person join", "chat person leave", "chat person show", "chat person list", "chat person link",

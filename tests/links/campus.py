@@ -204,7 +204,7 @@ class Campus:
         console.goto("/sistema/accesos")
         console.fill("Persona", COORDINATOR)
         console.select("Facultad que coordina", "1")
-        console.press_enter("Persona")
+        console.click("Crear un enlace")
         coordinator.sign_in(f"{SITE}/entrar#{console.text('.new-link .code')}")
         self._cookies = coordinator.cookies
         self.book_with_form()

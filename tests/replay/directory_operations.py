@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import count
+from itertools import count, cycle
 
 from projections.rooms.commands import (
     Answer,
@@ -18,7 +18,7 @@ from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import FEED, TOKEN
-from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
+from projections.rooms.domain.attribution import COMMAND, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
@@ -28,23 +28,38 @@ from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 
 FACULTY = 50
 OPERATOR = "operator:ana"
+ACCOUNT = "luis@example.edu"
 ROLE = f"faculty:{FACULTY}"
 COORDINATOR = Attribution("carla", PROXY, role=ROLE)
+PEOPLE_CHANGES = (
+    events.RolesAssigned(ACCOUNT, (ROLE,)),
+    events.SubjectBound(ACCOUNT, hash_of("first subject")),
+    events.BindingCleared(ACCOUNT),
+    events.RolesAssigned(ACCOUNT, ("faculty:1",)),
+    events.SubjectBound(ACCOUNT, hash_of("second subject")),
+    events.PersonRemoved(ACCOUNT),
+    events.AllBindingsCleared(),
+)
 
 
 class DirectoryOperations:
-    """Sends one command at each step, once another operation has activated the directory."""
+    """Sends a command and a change of a person at each step, once another operation has activated the directory."""
 
     def __init__(self, campus):
         self._campus, self._grants, self._import_ids = campus, [], []
         self._ruled_term = None
+        self._people_changes = cycle(PEOPLE_CHANGES)
         self._commands = (command for number in count() for command in self._round(number))
 
     def step(self):
         campus = self._campus
-        if not campus.history.directory.is_active:
-            return
-        command = next(self._commands)
+        if campus.history.directory.is_active:
+            self._send(next(self._commands))
+        if campus.history.directory.allows_people:
+            self._send(next(self._people_changes))
+
+    def _send(self, command):
+        campus = self._campus
         if isinstance(command, events.DirectoryChange):
             command = ChangeDirectory("directory", command, "web:a")
         [(answer, _)] = campus.cluster.execute([command])
@@ -108,6 +123,7 @@ class DirectoryOperations:
         """Return requests that depend on the grants, imports and program ids, which every copy must decide alike."""
         attributions = [holder_of(each, ROLE) for each in self._grants[-6:]]
         attributions += [Attribution(import_id=import_id) for import_id in self._import_ids[-2:]]
+        attributions.append(Attribution(ACCOUNT, OIDC, role=ROLE))
         # Its answer depends on the rules, and on the owner's pending requests.
         room_requests = [Probe(_room_request("probe", self._ruled_term, 6), {})] if self._ruled_term else []
         return room_requests + [

@@ -55,7 +55,7 @@ from projections.rooms.queries.undo import inverse_of
 from tests.replay.activated_history import add_activated_history
 from tests.replay.instructor_history import add_instructor_history
 from tests.replay.second_level_history import add_requests_history, add_second_level_history
-from tests.replay.third_level_history import add_third_level_history
+from tests.replay.third_level_history import add_people_history, add_third_level_history
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 
@@ -139,6 +139,7 @@ def full_history() -> Driver:
     add_requests_history(driver)
     restore_meeting_in_pause(driver)
     add_third_level_history(driver)
+    add_people_history(driver)
     add_instructor_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:

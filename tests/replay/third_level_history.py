@@ -5,8 +5,16 @@ from __future__ import annotations
 from es.machine import Accepted
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, Reinstate, Release, Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
-from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.directory.events import (
+    AllBindingsCleared,
+    BindingCleared,
+    FormatLevelRaised,
+    ImportStarted,
+    PersonRemoved,
+    RolesAssigned,
+    SubjectBound,
+)
+from projections.rooms.domain.attribution import COMMAND, OIDC, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.rooms.histories import LABELLED
@@ -40,3 +48,22 @@ def add_third_level_history(driver):
     amend("by both", 12, IMPORTED)
     released_seq = do(Release("by undo", 1, OPERATOR, "not in the list", by_import=True), IMPORTED)
     do(Reinstate("by undo", 1, OPERATOR, "undone", released_seq), ROOT._replace(undone_import_id="import 3"))
+
+
+def add_people_history(driver):
+    """Leave a bound coordinator, and a removed lecturer who had a token and a pending request."""
+    luis, ivan = "luis@example.edu", "ivan@example.edu"
+    requirements = Requirements(dates=(("2031-04-18", 600, 660),))
+    request = Reserve("by a removed person", 1, "F1", 0, "Talk", "2031-1", 1, 0, fit=requirements, planned="A1")
+    request = request._replace(by_name=True, attribution=Attribution(ivan, OIDC, role="requester"))
+    assert isinstance(driver.decide(request), Accepted)
+    for change in (
+        RolesAssigned(luis, ("faculty:1", "program:1/*")),
+        SubjectBound(luis, "a" * 64),
+        SubjectBound(ivan, "b" * 64),
+        BindingCleared(luis),
+        AllBindingsCleared(),
+        SubjectBound(luis, "c" * 64),
+        PersonRemoved(ivan, ("0123456789",)),
+    ):
+        assert isinstance(driver.decide(ChangeDirectory("people", change, OPERATOR, ROOT)), Accepted)

@@ -45,6 +45,7 @@ def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascri
     coordinator.fill("Código", page.locator(".new-link .code").inner_text())
     coordinator.press_enter("Código")
     assert coordinator.text(".who .name") == "Luisa Ortega"
+    page.get_by_role("link", name="Luisa Ortega").click()
     page.get_by_role("button", name="Revocar: Luisa Ortega").click()
     expect(page.locator("#links")).to_have_count(0)
     coordinator.reload()
@@ -70,6 +71,7 @@ def test_loading_a_named_link_signs_nobody_in_until_its_button_is_pressed(visit,
     page.goto(link)
     page.wait_for_url("**/hoy")
     operator.goto("/sistema/accesos")
+    operator.click("Eva Ruiz")
     operator.click("Revocar: Eva Ruiz")
 
 
@@ -91,9 +93,9 @@ def test_operator_removes_a_person_with_the_token_that_they_created(site, browse
     assert operator.is_checked("Token pantallas") and not operator.is_checked("Aula A-1")
     check_look(operator, "access-person")
     operator.click("Retirar el acceso a Olga Núñez")
-    assert "no tiene enlace ni sesión" in operator.text("main") and not operator.is_checked("Aula A-1")
+    assert "no tiene enlace" in operator.text("main") and not operator.is_checked("Aula A-1")
     operator.goto("/sistema/accesos")
-    assert [operator.count(table) for table in ("#links", "#tokens", "#feeds")] == [0, 0, 1]
+    assert [operator.count(table) for table in ("#people", "#tokens", "#feeds")] == [0, 0, 1]
     olga.goto("/hoy")
     assert olga.count("#sign-in") == 1
 
@@ -115,6 +117,7 @@ def test_removal_ends_the_sessions_of_a_name_in_any_case_and_points_to_similar_n
     operator.click("Ines Pena")
     operator.click("Retirar el acceso a Ines Pena")
     operator.goto("/sistema/accesos")
+    operator.click("Iván Mora")
     operator.click("Revocar: Iván Mora")
     assert operator.count("#links") == 0
 

@@ -152,10 +152,10 @@ def test_a_requesters_link_needs_an_account_name_and_a_similar_one_is_questioned
     assert create_link("ines.peña@example.edu") == ""
     assert create_link("Ines.Peña@example.edu") == ""  # the same person
     for similar in ("ines.pena@example.edu", "ines.peña", "inse.peña@example.edu"):
-        assert "The requester ines.peña@example.edu already exists" in create_link(similar)
+        assert "The lecturer ines.peña@example.edu already exists" in create_link(similar)
     assert create_link("inse.peña@example.edu") == ""  # asked twice
     assert create_link("pablo.mora@example.edu") == ""
-    assert "Requester" in page.text("#links")
+    assert "Lecturer" in page.text("#people")
 
 
 def test_only_an_operator_creates_a_requesters_token(site):
@@ -168,7 +168,7 @@ def test_a_requesters_token_has_its_name_questioned_and_ends_when_the_person_is_
     linked_requester(site, "tomas.rey@example.edu")
     page, api = site.browse("/sistema/programas", language="en"), Api(site.cluster)
     page.fill("#token-name", "tomas.rey")
-    page.select("#permisos", "Requester")
+    page.select("#permisos", "Lecturer")
     page.click("Create a token")
     assert "tomas.rey@example.edu already exists" in page.text("#token-name-error")
     page.click("Create a token")

@@ -21,7 +21,7 @@ from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.model import FEED, FEED_PATH, LINK, AccessGrant, ChangeRejected, NoPrimary, hash_secret, now_us
 from ops.text.reasons import REVOKED
 from projections.rooms.directory.grants import PERSON, grant_id_of
-from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.attribution import OIDC, PROXY, Attribution
 
 COMPROMISED: Final = "compromised"
 SESSION_PREFIX: Final = "session_"
@@ -97,6 +97,8 @@ class GrantStore:
         grant = logged or self.files.get(kind, secret_hash)
         if grant is None or (grant.kind, grant.hash) != (kind, secret_hash) or grant.has_expired:
             return None
+        if logged is None and self._has_blocked_holder(grant):
+            return None
         # A logged grant ignores the allow-list, so that it survives the replacement of the machine that created it.
         keys = {owner: key for owner, key in grant.keys.items() if not self.is_key_revoked(owner, key)}
         if logged is None:
@@ -105,16 +107,26 @@ class GrantStore:
             keys = {}  # a session ends with any of its keys, whereas a token only loses that principal
         return grant._replace(keys=keys)
 
+    def _has_blocked_holder(self, grant: AccessGrant) -> bool:
+        return bool(self.log.directory.find_blocked_holder(grant.kind, grant.name, grant.creator))
+
+    def _needs_primary_check(self, by: Attribution | None) -> bool:
+        """Return whether the person who acts depends on a grant or on logged roles, which may be outdated here."""
+        if by is None or not self.log.is_active:
+            return False
+        is_listed = by.via in (PROXY, OIDC) and bool(self.log.directory.person(by.name).roles)
+        return is_listed or bool(by.grant_id)
+
     # -- changing
 
     def create(self, grant: AccessGrant, by: Attribution | None = None) -> bool:
         """Store a new grant, and return whether every machine will accept it.
 
-        Raises NoPrimary if `by` has a grant that no primary could check.
+        Raises NoPrimary if `by` has a grant or role that no primary could check.
         """
         is_logged = self.log.is_active and self.log.create(grant, by)
         # Only the primary can revoke the feed that a personal feed replaces.
-        needs_primary = grant.subject == PERSON or (self.log.is_active and by is not None and by.grant_id)
+        needs_primary = grant.subject == PERSON or self._needs_primary_check(by)
         if needs_primary and not is_logged:
             raise NoPrimary
         self.files.write(grant)
@@ -161,8 +173,7 @@ class GrantStore:
     def revoke(self, grants: Sequence[AccessGrant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
         """Revoke grants on this machine, and return False if other machines still accept them."""
         send = partial(self.log.revoke, [grant.id for grant in grants], reason, by)
-        # Only the primary can check the grant of the person who acts. Other revocations do not wait for it.
-        needs_check = self.log.is_active and by is not None and bool(by.grant_id)
+        needs_check = self._needs_primary_check(by)  # other revocations do not wait for the primary
         is_logged = needs_check and send()
         for grant in grants:
             self.files.add_revocation(grant.id, reason, by or self.log.user)
@@ -197,7 +208,7 @@ class GrantStore:
         for grant_id, (reason, by) in self.files.revocations().items():
             if self.log.is_revoked(grant_id):
                 self.files.delete_revocation(grant_id)
-            elif not self.log.revoke([grant_id], reason, by):
+            elif not self._forward_revocation(grant_id, reason, by):
                 return False
         for fingerprint, owner in self.files.key_revocations().items():
             if self.log.is_key_revoked(owner, fingerprint):
@@ -205,6 +216,13 @@ class GrantStore:
             elif not self.log.revoke_key(owner, fingerprint):
                 return False
         return True
+
+    def _forward_revocation(self, grant_id: str, reason: str, by: Attribution | None) -> bool:
+        try:
+            return self.log.revoke([grant_id], reason, by)
+        except ChangeRejected:
+            # Its author has lost the role since, but the revocation already applies on this machine.
+            return self.log.revoke([grant_id], reason)
 
     def _forward_grants(self) -> bool:
         for kind, secret_hash in self.files.list_kinds_and_hashes():
@@ -214,7 +232,11 @@ class GrantStore:
                 continue  # its holder gets the error, and it must not hold up the other files
             if stored is None:
                 continue
-            if self.log.get(stored.id) is not None or self.log.is_revoked(stored.id):
+            if (
+                self.log.get(stored.id) is not None
+                or self.log.is_revoked(stored.id)
+                or self._has_blocked_holder(stored)
+            ):
                 self.files.delete(stored)
             elif (grant := self.find(kind, secret_hash)) is not None and not self.copy_to_log(grant):
                 return False

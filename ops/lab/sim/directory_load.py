@@ -2,7 +2,7 @@
 
 The interfaces race to redeem the same links and to import the same term, and use grants after their revocation.
 They raise the format level after the first round, and then also release and reinstate bookings in a term with dates.
-In a term with rules, they race to answer each other's requests.
+In a term with rules, they race to answer each other's requests. They also bind and remove the same person.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from projections.rooms.directory import events
 from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.directory.grants import FEED, LINK, PERSON, Grant, grant_id_of
-from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
+from projections.rooms.domain.attribution import COMMAND, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import CLASSROOM, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
@@ -56,6 +56,7 @@ ADDED_FACULTY = FACULTIES + 1
 DATED_TERM = "dated term"
 RULED_TERM = "term with rules"
 PENDING = "PENDING"
+ACCOUNT = "eva@example.edu"
 MAIL_LEASE_MS = 500
 SEMINAR_ROOM = Room("seminar room", CLASSROOM, "annex", 20)
 SMALL_ROOM = Room("small room", CLASSROOM, "annex", 10)
@@ -183,6 +184,7 @@ class DirectoryLoad(RoomsLoad):
                 self._generate_undo_commands,
                 self._generate_instructor_commands,
                 self._generate_conditional_changes,
+                self._generate_people_commands,
             )
             for script in self.random.sample(scripts, len(scripts)):
                 yield from script(name)
@@ -236,6 +238,22 @@ class DirectoryLoad(RoomsLoad):
         secret_hash = _hash_secret(f"feed {number}")
         feed = Grant(grant_id_of(secret_hash), FEED, instructor.name, secret_hash, subject=PERSON)
         yield ChangeDirectory(f"feed-{number}", events.GrantCreated(feed), f"web:{-name}", instructor._replace(role=""))
+
+    def _generate_people_commands(self, name: int) -> Script:
+        """Act as a person whom both interfaces add, bind and remove. The audit checks what the primary accepts."""
+        role = faculty_actor(ADDED_FACULTY)
+        changes: list[events.DirectoryChange] = [
+            events.RolesAssigned(ACCOUNT, (self.random.choice((role, REQUESTER_ROLE)),)),
+            events.SubjectBound(ACCOUNT, _hash_secret(f"subject {name}")),
+            self.random.choice((events.BindingCleared(ACCOUNT), events.AllBindingsCleared())),
+            events.PersonRemoved(ACCOUNT),
+        ]
+        for change in changes:
+            yield ChangeDirectory(f"web-{next(self._request_ids)}", change, f"web:{-name}")
+            if isinstance(change, events.RolesAssigned | events.PersonRemoved):
+                transaction_id = f"web-{next(self._request_ids)}"
+                request = Reserve(transaction_id, ADDED_FACULTY, "", 0, "course 0", self.terms[-1], 1, 0, accept=True)
+                yield request._replace(by_name=True, attribution=Attribution(ACCOUNT, OIDC, role=role))
 
     def _generate_undo_commands(self, name: int) -> Script:
         """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""

@@ -37,7 +37,11 @@ def find_similar_account(name: str, known_names: Iterable[str]) -> str | None:
 
 def is_same_person(name: str, other: str) -> bool:
     """Return whether two names differ only in case and spacing. Accents count: Peña and Pena may be two people."""
-    return name.lower().split() == other.lower().split()
+    return person_key(name) == person_key(other)
+
+
+def person_key(name: str) -> str:
+    return " ".join(name.lower().split())
 
 
 def find_other_spellings(name: str, known_names: Iterable[str]) -> list[str]:

@@ -9,10 +9,11 @@ from typing import Final
 
 from es.codec import LogEntry
 from projections.rooms import events
+from projections.rooms.audit.checked_people import CheckedPeople, lower_ascii
 from projections.rooms.directory import events as directory
 from projections.rooms.directory.format_levels import require_known_level
-from projections.rooms.directory.grants import LINK, Grant
-from projections.rooms.domain.attribution import Attribution
+from projections.rooms.directory.grants import LINK, TOKEN, Grant
+from projections.rooms.domain.attribution import OIDC, PROXY, Attribution
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.event_encoding import (
     Stamp,
@@ -40,6 +41,11 @@ _LEVELS: Final = {
     ("Reinstated", 2): 2,
     ("Released", 3): 2,
     ("TermRulesSet", 1): 2,
+    ("RolesAssigned", 1): 3,
+    ("PersonRemoved", 1): 3,
+    ("SubjectBound", 1): 3,
+    ("BindingCleared", 1): 3,
+    ("AllBindingsCleared", 1): 3,
 }
 """The format level of each event type and version that needs one."""
 
@@ -48,6 +54,7 @@ _LEVELS: Final = {
 class _CheckedGrant:
     kind: str
     name: str
+    creator: str
     keys: set[tuple[str, str]]
     expires_us: int
     is_used: bool
@@ -63,6 +70,7 @@ class CheckedDirectory:
     def __init__(self, report: Callable[[str, str], None]) -> None:
         self._report_violation = report
         self._format_level = 0
+        self._people = CheckedPeople(report)
         self._grants: dict[str, _CheckedGrant] = {}
         self._revoked_ids: set[str] = set()
         self._feed_id_by_person: dict[str, str] = {}
@@ -90,6 +98,7 @@ class CheckedDirectory:
             if not _may_change_directory(entry.actor, record):
                 self._report_violation("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
             self._apply(record, now_us)
+            self._people.apply(record)
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
 
@@ -113,6 +122,10 @@ class CheckedDirectory:
     def _check_attribution(self, entry: LogEntry, record: events.Record, attribution: Attribution, now_us: int) -> None:
         if attribution.import_id in self._superseded_import_ids and entry.type != "Rejected":
             self._report_violation("import", f"{entry.type} belongs to the superseded import {attribution.import_id}")
+        if attribution.via == OIDC and self._format_level < 3:
+            self._report_violation("activation", f"{entry.type} names the channel oidc before format level 3")
+        if attribution.via in (PROXY, OIDC):
+            self._people.check_author(attribution.name, record, lambda roles: _is_allowed_for(roles, entry, record))
         if not attribution.grant_id:
             return
         grant = self._grants.get(attribution.grant_id)
@@ -128,22 +141,15 @@ class CheckedDirectory:
 
     def _is_within_scope(self, grant_id: str, entry: LogEntry, record: events.Record) -> bool:
         principals = {principal for principal, _ in self._grants[grant_id].keys}
-        if any(map(events.is_operator, principals)):
+        if _is_allowed_for(principals, entry, record):
             return True
-        if (stamp := stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
-            return stamp.role in principals
         person = unicodedata.normalize("NFC", self._grants[grant_id].name.lower())
         if isinstance(record, directory.GrantsRevoked):
             return bool(principals) and set(record.grant_ids) in ({grant_id}, {self._feed_id_by_person.get(person)})
         if isinstance(record, directory.GrantCreated):
             feed = Grant(*record.grant)
             return feed.is_personal_feed and feed.name == person
-        if isinstance(record, directory.ImportStarted):
-            return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
-        if entry.type in directory.DIRECTORY_TYPES or _is_over_capacity(record):
-            return False
-        all_programs = f"program:{entry.actor.removeprefix('faculty:')}/*"
-        return entry.actor in principals or (entry.type in _REQUEST_EVENTS and all_programs in principals)
+        return False
 
     def _apply(self, record: events.Record, now_us: int) -> None:
         match record:
@@ -167,6 +173,8 @@ class CheckedDirectory:
                     self._revoked_ids.add(grant_id)
             case directory.KeyRevoked():
                 self._revoke_key((record.principal, record.fingerprint))
+            case directory.PersonRemoved():
+                self._end_grants_of(record)
             case directory.FacultiesAdded():
                 for faculty_id, _ in record.faculties:
                     if faculty_id in self._faculty_ids:
@@ -201,6 +209,7 @@ class CheckedDirectory:
         self._grants[grant.id] = _CheckedGrant(
             kind=grant.kind,
             name=grant.name,
+            creator=grant.creator,
             keys=set(grant.scope),
             expires_us=grant.expires_us,
             is_used=bool(grant.redeemed_us),
@@ -213,6 +222,15 @@ class CheckedDirectory:
             if key in grant.keys and grant.kind == LINK:
                 del self._grants[grant_id]
             grant.keys.discard(key)
+
+    def _end_grants_of(self, removal: directory.PersonRemoved) -> None:
+        for grant_id, grant in list(self._grants.items()):
+            holders = [grant.name]
+            has_usable_secret = grant.kind == TOKEN or (grant.kind == LINK and not grant.is_used)
+            if has_usable_secret and grant_id not in removal.kept_grant_ids:
+                holders.append(grant.creator)
+            if removal.account in map(lower_ascii, holders):
+                del self._grants[grant_id]
 
     def _start_import(self, record: directory.ImportStarted) -> None:
         if record.import_id in self._superseded_import_ids:
@@ -245,6 +263,19 @@ class CheckedDirectory:
             )
         self._program_ids.add(program)
         self._program_names.add(name)
+
+
+def _is_allowed_for(principals: set[str], entry: LogEntry, record: events.Record) -> bool:
+    if any(map(events.is_operator, principals)):
+        return True
+    if (stamp := stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
+        return stamp.role in principals
+    if isinstance(record, directory.ImportStarted):
+        return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
+    if entry.type in directory.DIRECTORY_TYPES or _is_over_capacity(record):
+        return False
+    all_programs = f"program:{entry.actor.removeprefix('faculty:')}/*"
+    return entry.actor in principals or (entry.type in _REQUEST_EVENTS and all_programs in principals)
 
 
 def _required_level(entry: LogEntry, record: events.Record) -> int:

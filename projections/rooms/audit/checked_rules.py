@@ -150,7 +150,7 @@ class CheckedRules:
         elif kind is events.Confirmed or kind is events.Rejected:
             self._open_by_owner[owner or ""].discard(transaction)
             # An operator ends a request by closing its room or by removing its owner.
-            is_side_effect = event.stamp.role == "operator" and event.stamp.cause in ("room_closed", "withdrawn")
+            is_side_effect = event.stamp.role == "operator" and event.stamp.cause in ("room_closed", "owner_removed")
             if not (is_requester or is_side_effect or event.is_coordinator):
                 yield "is answered by a program"
             if after is not None and min(self._minutes_until_meetings(event, after), default=1) <= 0:

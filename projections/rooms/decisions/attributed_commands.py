@@ -22,8 +22,7 @@ from projections.rooms.directory.commands import (
     ChangeDirectory,
 )
 from projections.rooms.directory.events import GrantCreated, GrantsRevoked, ImportStarted, SubjectBound
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
-from projections.rooms.directory.grants import LINK, Grant
+from projections.rooms.directory.grants import LINK, TOKEN, Grant
 from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.accounts import account_of
@@ -40,7 +39,7 @@ def decide_attributed(
 ) -> Decision:
     """Decide a command that has an attribution. A refused grant gets no other answer, not even that of a retry."""
     attribution: Attribution = command.attribution
-    if attribution.via == OIDC and directory.format_level < POSITIONS_LEVEL:
+    if attribution.via == OIDC and not directory.allows_people:
         return refuse_command(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     if not directory.is_active:  # older servers may still run, so the attribution is not logged
         if attribution.grant_id:
@@ -117,8 +116,10 @@ def _is_within_roles(directory: Directory, person: Person, role: str, command: A
             return role in person.roles or all(f"program:{each}/*" in person.roles for each in change.faculty_ids)
         case GrantCreated():
             grant = change.grant
+            if grant.is_personal_feed:
+                return True  # `decide_directory_change` checks whose feed it is
             is_own = account_of(grant.creator) == person.account
-            return is_own and grant.kind != LINK and set(grant.principals) <= set(person.roles) - {REQUESTER_ROLE}
+            return is_own and grant.kind == TOKEN and set(grant.principals) <= set(person.roles) - {REQUESTER_ROLE}
         case GrantsRevoked():
             grants = [directory.grants[each] for each in change.grant_ids if each in directory.grants]
             return all(person.account in (account_of(grant.name), account_of(grant.creator)) for grant in grants)

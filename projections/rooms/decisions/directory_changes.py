@@ -29,7 +29,7 @@ from projections.rooms.domain.attribution import COMMAND, CONSOLE, Attribution
 from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.term_rules import OPERATOR_ROLE, REQUESTER_ROLE, WITHDRAWN, Rejection, owner_of
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, OWNER_REMOVED, REQUESTER_ROLE, Rejection, owner_of
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_stamp
 from projections.rooms.state.write_model import WriteModel
@@ -57,7 +57,8 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
         return ReadResult(success, state.directory.seq)
     changes = [event_of(each, command.actor, request_id_of(transaction_id)) for each in (*revocations, record)]
     withdrawals = _withdraw_requests(state, record.account) if isinstance(record, events.PersonRemoved) else []
-    return Accepted((*changes, *withdrawals), success)
+    # A removal comes last, because operators may remove themselves, and can cause no event after that.
+    return Accepted((*withdrawals, *changes), success)
 
 
 def _build_change_event(
@@ -124,7 +125,7 @@ def _withdraw_requests(state: WriteModel, account: str) -> list[Event]:
     for _, term in sorted(state.terms_with_rules.items()):
         for key, _request in term.requests.of_owner(account):
             if (hold := state.holds.find(*key)) is not None:
-                withdrawals.append(with_stamp(rejection_event(hold, Rejection(WITHDRAWN)), role=OPERATOR_ROLE))
+                withdrawals.append(with_stamp(rejection_event(hold, Rejection(OWNER_REMOVED)), role=OPERATOR_ROLE))
     return withdrawals[: DECISION_EVENTS_MAX - 1]
 
 
@@ -147,10 +148,8 @@ def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.Gra
         if existing.secret_hash != grant.secret_hash:
             raise _InvalidChange(commands.CONFLICT, "another grant has the same id; try again with a new secret")
         return None
-    # A grant from a file may predate the removal of its holder or creator.
-    for name in (grant.name, grant.creator):
-        if directory.person(name).is_blocked:
-            raise _InvalidChange(INVALID_GRANT, f"{name} was removed; add this person again first")
+    if account := directory.find_blocked_holder(grant.kind, grant.name, grant.creator):
+        raise _InvalidChange(commands.CONFLICT, f"{account} was removed; run `aulario people add` first")
     if grant.is_expired(now_us):
         raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} has expired; create a new one")
     # A grant that is copied from a file may depend on a key that was revoked in the meantime.

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.directory import events
-from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, require_known_level
-from projections.rooms.directory.grants import LINK, Grant
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, POSITIONS_LEVEL, require_known_level
+from projections.rooms.directory.grants import FEED, LINK, Grant
 from projections.rooms.directory.people import Person, ends_with_removal
 from projections.rooms.domain.accounts import account_of
 
@@ -50,10 +50,19 @@ class Directory:
         """Whether the format level allows the directory."""
         return self.format_level >= DIRECTORY_LEVEL
 
+    @property
+    def allows_people(self) -> bool:
+        return self.format_level >= POSITIONS_LEVEL
+
     def person(self, name: str) -> Person:
         """Return the person with this address, in any case. An unlisted name has no roles, block or binding."""
         account = account_of(name)
         return self.people.get(account) or Person(account)
+
+    def find_blocked_holder(self, kind: str, name: str, creator: str) -> str:
+        """Return the removed person who has the secret of a grant that is not logged yet, or ""."""
+        holders = (name,) if kind == FEED else (name, creator)  # a room's feed outlasts its creator
+        return next((holder for holder in holders if self.person(holder).is_blocked), "")
 
     def list_people(self) -> list[Person]:
         """Return the people, sorted by account."""

@@ -68,6 +68,7 @@ DECLINED: Final = "declined"
 WITHDRAWN: Final = "withdrawn"
 ROOM_CLOSED: Final = "room_closed"
 BEGUN: Final = "begun"
+OWNER_REMOVED: Final = "owner_removed"
 
 
 class Rejection(NamedTuple):

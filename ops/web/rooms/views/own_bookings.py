@@ -11,7 +11,7 @@ from ops.text.placements import append_date_limits
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.term_rules import DECLINED, REQUESTER_ROLE, WITHDRAWN
+from projections.rooms.domain.term_rules import DECLINED, OWNER_REMOVED, REQUESTER_ROLE, WITHDRAWN
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 
@@ -39,7 +39,7 @@ def summarize_request(booking: Booking, translate: Translations) -> RequestSumma
 
 def state_key(booking: Booking) -> str:
     """Return the key of a booking's state in the translations `my_requests.states`."""
-    is_withdrawn = booking.rejection is not None and booking.rejection.cause == WITHDRAWN
+    is_withdrawn = booking.rejection is not None and booking.rejection.cause in (WITHDRAWN, OWNER_REMOVED)
     return WITHDRAWN if is_withdrawn else booking.reported_state
 
 

@@ -1,7 +1,7 @@
-"""The page *People*: sign-in links, sessions, API tokens and calendar feeds.
+"""The page *People*: people with their roles and sign-in links, API tokens and calendar feeds.
 
 /sistema/accesos                 everything, for operators
-/sistema/accesos?persona=NAME    a person's links and what they created, with the form that removes them
+/sistema/accesos?persona=NAME    a person's page (see `person`)
 /sistema/programas               the same page for every user; others than operators see only their own tokens
 """
 
@@ -23,27 +23,36 @@ from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, AccessGrant
+from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, roles_in_words
 from ops.text.translations import Translations
-from ops.web.actions.account_names import find_other_spellings, find_similar_account, is_account_name, is_same_person
+from ops.web.actions.account_names import find_similar_account, is_account_name
 from ops.web.actions.commands import operator_principal
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
+from ops.web.rooms.pages.administration.person import (
+    NO_ROLE,
+    assign_role,
+    clear_binding,
+    person_page_values,
+    remove_person,
+)
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.paging import Page, select_page
+from ops.web.rooms.views.people_list import bears_person_name, search_people
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, SIGN_IN, signed_in_user
+from projections.rooms.domain.accounts import account_of
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.people import known_people
 
 PATH: Final = "/sistema/accesos"
 TOKENS_PATH: Final = "/sistema/programas"
 LINKS_MAX: Final = 1_000
 NAME_CHARS_MAX: Final = 80
-OPERATOR, READER, COORDINATOR, REQUESTER = "operador", "lector", "coordinador", "solicitante"
-"""The values of the form's field `rol`."""
+PEOPLE_PER_PAGE: Final = 50
 
 
 class _NewLink(NamedTuple):
@@ -58,12 +67,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
     def role_in_words(link: AccessGrant, translate: Translations) -> str:
         if not link.keys:
             return translate("access.key_revoked")
-        owner = link.principals[0]
-        if owner == principals.REQUESTER:
-            return translate(f"access.roles.{REQUESTER}")
-        if owner.kind != "faculty":
-            return translate(f"access.roles.{OPERATOR if owner.kind == 'operator' else READER}")
-        return translate("access.coordinator_of", faculty=config.faculty_names().get(int(owner.name), owner.name))
+        return roles_in_words(list(map(str, link.principals)), config.faculty_names(), translate)
 
     def render_access_page(
         request: Request, status: int = 200, template: str = "rooms/access.html", **values: Any
@@ -81,10 +85,20 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         }
         grants, grantable = _manageable_grants(person, people)[::-1], _grantable_principals(person)
         roles = _token_roles(person, ordered_faculties(config.faculty_names(), history), translate)
+        query = clean_text(request.query_params.get("buscar", ""))
+
+        def list_people() -> Page:
+            rows = search_people(history, reversed(grants), query, config.faculty_names(), translate)
+            return select_page(rows, request.query_params.get("pagina", ""), PEOPLE_PER_PAGE)
+
         defaults: dict[str, Any] = {
-            "links": [grant for grant in grants if grant.kind == LINK],
+            "list_people": list_people,
+            "query": query,
+            "searched_account": account_of(query),
+            "allows_people": history.directory.allows_people,
+            "has_accounts": history.directory.allows_people and bool(config.web.socket),
             "tokens": [grant for grant in grants if grant.kind == TOKEN],
-            "feeds": [grant for grant in grants if grant.kind == FEED],
+            "feeds": [grant for grant in grants if grant.kind == FEED and not bears_person_name(grant)],
             "is_operator": operator_principal(person) is not None,
             "role_of": lambda link: role_in_words(link, translate),
             "is_unlogged": people.grants.is_unlogged,
@@ -114,24 +128,51 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
     def show_access_page(request: Request) -> Response:
         if not (name := normalize_nfc(request.query_params.get("persona", ""))):
             return render_access_page(request)
-        grants = get_site_context(request).sessions.grants.list_valid_grants()
-        own = [grant for grant in grants if _signs_in_person(grant, name)]
-        created = [grant for grant in grants if is_same_person(grant.creator, name) and grant not in own]
-        similar_names = find_other_spellings(name, [grant.name for grant in grants if grant.kind == LINK])
-        has_acted = any(is_same_person(known, name) for known in known_people(history))
-        values = {"whose": name, "own": own, "created": created, "has_acted": has_acted, "similar_names": similar_names}
-        return render_access_page(request, 200, "rooms/access_person.html", **values)
+        return render_person_page(request, name)
 
-    def create_or_revoke_links(request: Request, form: FormData) -> Response:
+    def render_person_page(request: Request, name: str, status: int = 200, **typed: Any) -> Response:
+        values = person_page_values(request, history, name) | typed
+        values["roles"] = roles_in_words(values["logged"].roles, config.faculty_names(), translations_for(request))
+        return render_access_page(request, status, "rooms/access_person.html", **values)
+
+    def change_access(request: Request, form: FormData) -> Response:
         if "retira" in form:
-            name, selected = normalize_nfc(str(form["retira"])), form.getlist("revoca")
-            # The person's page shows what remains, including anything that they created while the form was open.
-            return _revoke_selected_grants(
-                request, lambda grant: _signs_in_person(grant, name) or grant.id in selected, persona=name
-            )
+            return remove_person(request, form)
+        if "asigna" in form:
+            return change_role(request, form)
+        if "desvincula" in form:
+            return clear_binding(request, _require_account(form["desvincula"]))
         if "revoca" in form:
-            return _revoke_selected_grants(request, lambda grant: form["revoca"] in (grant.id, grant.hash))
-        return create_link(request, form)
+            query = {"persona": str(form["persona"])} if "persona" in form else {}
+            return _revoke_selected_grants(request, lambda grant: form["revoca"] in (grant.id, grant.hash), **query)
+        return add_account(request, form) if "cuenta" in form else create_link(request, form)
+
+    def find_faculty_errors(request: Request, role: str, faculty_ids: Sequence[str]) -> dict[str, str]:
+        translate = translations_for(request)
+        if role == COORDINATOR and not (faculty_ids and set(faculty_ids) <= set(map(str, config.faculty_names()))):
+            return {"facultad": translate("access.no_faculty")}
+        if role != COORDINATOR and any(faculty_ids):  # the operator may believe that the role is limited to them
+            return {"facultad": translate("access.needless_faculty")}
+        return {}
+
+    def change_role(request: Request, form: FormData) -> Response:
+        account, role = _require_account(form["asigna"]), _require_role(form, NO_ROLE)
+        faculty_ids = list(map(str, form.getlist("facultad")))
+        if errors := find_faculty_errors(request, role, faculty_ids):
+            return render_person_page(request, account, 400, errors=errors, role=role, coordinated=faculty_ids)
+        return assign_role(request, account, role, faculty_ids)
+
+    def add_account(request: Request, form: FormData) -> Response:
+        name, translate = clean_text(str(form.get("nombre", ""))), translations_for(request)
+        role, faculty = _require_role(form), str(form.get("facultad", ""))
+        errors, logged = find_faculty_errors(request, role, [faculty]), history.directory.person(name)
+        if not logged.account:
+            errors["nombre"] = translate("access.bad_address")
+        elif logged.is_blocked or logged.roles:
+            errors["nombre"] = translate("access.was_removed" if logged.is_blocked else "access.has_role", name=name)
+        if errors:
+            return render_access_page(request, 400, errors=errors, name=name, role=role, faculty=faculty)
+        return assign_role(request, logged.account, role, [faculty])
 
     def create_link(request: Request, form: FormData) -> Response:
         person, people, translate = (
@@ -140,22 +181,18 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             translations_for(request),
         )
         name = clean_text(str(form.get("nombre", "")))
-        role, faculty = str(form.get("rol", "")), str(form.get("facultad", ""))
-        if role not in (OPERATOR, READER, COORDINATOR, REQUESTER):
-            raise HTTPException(400)
-        errors, questioned = {}, ""
+        role, faculty = _require_role(form), str(form.get("facultad", ""))
+        errors, questioned = find_faculty_errors(request, role, [faculty]), ""
         if find_name_error(name) or len(name) > NAME_CHARS_MAX:
             errors["nombre"] = translate("access.bad_name", limit=NAME_CHARS_MAX)
+        elif history.directory.person(name).is_blocked:
+            errors["nombre"] = translate("access.was_removed", name=name)
         elif len(people.grants.list_valid_grants(LINK)) >= LINKS_MAX:
             errors["nombre"] = translate("access.too_many", limit=LINKS_MAX)
         elif role == REQUESTER and not is_account_name(name):
             errors["nombre"] = translate("access.bad_account")
         elif role == REQUESTER and form.get("confirmado") != name and (similar := similar_account(people, name)):
             errors["nombre"], questioned = translate("access.similar_account", name=name, similar=similar), name
-        if role == COORDINATOR and faculty not in map(str, config.faculty_names()):
-            errors["facultad"] = translate("access.no_faculty")
-        elif role != COORDINATOR and faculty:  # the operator may believe that the link is limited to this faculty
-            errors["facultad"] = translate("access.needless_faculty")
         if not errors:
             try:
                 code = people.create_named_link(person, name, _principals_for_role(role, faculty, person, people))
@@ -212,7 +249,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         return render_access_page(request)
 
     async def handle_post(request: Request) -> Response:
-        change = create_or_revoke_links if request.scope["path"] == PATH else create_or_revoke_tokens
+        change = change_access if request.scope["path"] == PATH else create_or_revoke_tokens
         return await run_in_threadpool(change, request, await read_form(request))
 
     return [
@@ -230,9 +267,17 @@ def _revoke_selected_grants(request: Request, is_selected: Callable[[AccessGrant
     return RedirectResponse(url.include_query_params(**query), 303)
 
 
-def _signs_in_person(grant: AccessGrant, name: str) -> bool:
-    """Return whether a grant is the person's link, or a requester's token, which also bears a person's name."""
-    return (grant.kind == LINK or principals.REQUESTER in grant.keys) and is_same_person(grant.name, name)
+def _require_account(value: object) -> str:
+    if account := account_of(str(value)):
+        return account
+    raise HTTPException(400)
+
+
+def _require_role(form: FormData, *other_values: str) -> str:
+    role = str(form.get("rol", ""))
+    if role not in (OPERATOR, READER, COORDINATOR, REQUESTER, *other_values):
+        raise HTTPException(400)
+    return role
 
 
 def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[AccessGrant]:

@@ -1,0 +1,104 @@
+"""Internal: a person's page under *People*, and its forms. `access` has the routes, which are for operators only."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Any, Final
+
+from starlette.datastructures import FormData
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+
+from es.name_validation import normalize_nfc
+from nodes.rooms import principals
+from ops.cluster.grants.model import LINK, AccessGrant, NoPrimary
+from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, ROLE_OF_KIND
+from ops.web.actions.account_names import find_other_spellings, is_same_person
+from ops.web.actions.page_action import PageAction
+from ops.web.actions.revocations import revoke_grants
+from ops.web.rooms.views.links import url_with_query
+from ops.web.rooms.views.own_bookings import state_key, summarize_request
+from ops.web.rooms.views.paging import select_page
+from ops.web.rooms.views.people_list import bears_person_name
+from ops.web.server import get_site_context, translations_for
+from ops.web.sessions import LOCAL_ONLY, signed_in_user
+from projections.rooms.directory.events import BindingCleared, DirectoryChange, PersonRemoved, RolesAssigned
+from projections.rooms.domain.accounts import account_of
+from projections.rooms.domain.term_rules import owner_of
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.people import known_people
+
+NO_ROLE: Final = "ninguno"
+_BOOKINGS_PER_PAGE: Final = 20
+_PRINCIPAL_OF_ROLE: Final = {OPERATOR: "operator:local", READER: "auditor:local", REQUESTER: "requester"}
+
+
+def person_page_values(request: Request, history: RequestHistory, name: str) -> dict[str, Any]:
+    grants = get_site_context(request).sessions.grants.list_valid_grants()
+    own, logged = _own_grants(grants, name), history.directory.person(name)
+    kinds = {role.partition(":")[0] for role in logged.roles}
+    main_kind = next((kind for kind in ("operator", "faculty", "auditor", "requester") if kind in kinds), "")
+    owned, taught = history.bookings_of_owner(owner_of(name)), history.bookings_of_instructor(logged.account)
+    bookings = {booking.number: booking for booking in (*owned, *taught)}
+    page = select_page(sorted(bookings, reverse=True), request.query_params.get("pagina", ""), _BOOKINGS_PER_PAGE)
+    summaries = [summarize_request(bookings[number], translations_for(request)) for number in page.rows]
+    return {
+        "whose": name,
+        "logged": logged,
+        "role": ROLE_OF_KIND.get(main_kind, NO_ROLE),
+        "coordinated": [role.removeprefix("faculty:") for role in logged.roles if role.startswith("faculty:")],
+        "own": own,
+        "created": [grant for grant in grants if is_same_person(grant.creator, name) and grant not in own],
+        "has_acted": any(is_same_person(known, name) for known in known_people(history)),
+        "similar_names": find_other_spellings(name, [grant.name for grant in grants if grant.kind == LINK]),
+        "state_key": state_key,
+        "bookings": page._replace(rows=summaries),
+    }
+
+
+def assign_role(request: Request, account: str, role: str, faculty_ids: Collection[str]) -> Response:
+    roles = []
+    if role == COORDINATOR:
+        for faculty_id in map(int, faculty_ids):
+            roles += str(principals.faculty(faculty_id)), str(principals.program(faculty_id))
+    elif role != NO_ROLE:
+        roles.append(_PRINCIPAL_OF_ROLE[role])
+    if not _send(request, "assigned roles", RolesAssigned(account, tuple(roles))):
+        raise NoPrimary
+    return _redirect_to_person(request, account)
+
+
+def clear_binding(request: Request, account: str) -> Response:
+    if not _send(request, "cleared a binding", BindingCleared(account)):
+        raise NoPrimary
+    return _redirect_to_person(request, account)
+
+
+def remove_person(request: Request, form: FormData) -> Response:
+    """Block an account, and revoke grants. Without a primary, the grants still end on this machine."""
+    operator, sessions = signed_in_user(request), get_site_context(request).sessions
+    name, selected_ids = normalize_nfc(str(form["retira"])), form.getlist("revoca")
+    account = account_of(name)
+    # These come first, because operators who remove themselves can send nothing afterwards.
+    selected = [grant for grant in sessions.grants.list_valid_grants() if grant.id in selected_ids]
+    is_shared = revoke_grants(sessions, operator, selected)
+    if account and sessions.grants.log.directory.allows_people:
+        # A token that the person created while the form was open was not shown, and ends.
+        kept_ids = tuple(each for each in str(form.get("mostrados", "")).split() if each not in selected_ids)
+        is_shared &= _send(request, "removed a person", PersonRemoved(account, kept_ids))
+    is_shared &= revoke_grants(sessions, operator, _own_grants(sessions.grants.list_valid_grants(), name))
+    return _redirect_to_person(request, name, "" if is_shared else f"&{LOCAL_ONLY}&retirada=si")
+
+
+def _own_grants(grants: Sequence[AccessGrant], name: str) -> list[AccessGrant]:
+    return [grant for grant in grants if is_same_person(grant.name, name) and bears_person_name(grant)]
+
+
+def _send(request: Request, description: str, change: DirectoryChange) -> bool:
+    action = PageAction(request, description, **change._asdict())
+    action.record()
+    return get_site_context(request).sessions.grants.log.send_change(change, action.person.attribution)
+
+
+def _redirect_to_person(request: Request, name: str, suffix: str = "") -> Response:
+    return RedirectResponse(url_with_query(request.scope["path"], {"persona": name}) + suffix, 303)

@@ -1,0 +1,63 @@
+"""Internal: the rows of the page *People*."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+
+from es.name_validation import fold_for_search
+from nodes.rooms.principals import REQUESTER
+from ops.cluster.grants.model import FEED, LINK, AccessGrant
+from ops.text.roles import roles_in_words
+from ops.text.translations import Translations
+from ops.web.actions.account_names import person_key
+from projections.rooms.directory.grants import PERSON
+from projections.rooms.directory.people import Person
+from projections.rooms.domain.accounts import account_of
+from projections.rooms.history.store import RequestHistory
+
+
+@dataclass
+class PersonRow:
+    name: str
+    logged: Person
+    grants: list[AccessGrant] = field(default_factory=list)
+    roles: str = ""
+
+
+def bears_person_name(grant: AccessGrant) -> bool:
+    """Return whether a grant is named after its holder, like a link, a requester's token or a personal feed."""
+    if grant.kind == FEED:
+        return grant.subject == PERSON
+    return grant.kind == LINK or REQUESTER in grant.keys or bool(account_of(grant.name))
+
+
+def search_people(
+    history: RequestHistory,
+    grants: Iterable[AccessGrant],
+    query: str,
+    faculties: Mapping[int, str],
+    translate: Translations,
+) -> list[PersonRow]:
+    """Return the people whose name or roles have every word of `query`, sorted by name."""
+    directory = history.directory
+    rows = {person.account: PersonRow(person.account, person) for person in directory.list_people()}
+
+    def row_of(name: str) -> PersonRow:
+        return rows.setdefault(person_key(name), PersonRow(name, directory.person(name)))
+
+    for grant in filter(bears_person_name, grants):
+        row_of(grant.name).grants.append(grant)
+    for owner in list(history.owners):  # a copy, because another thread may apply an event
+        row_of(owner)
+
+    words, matches = fold_for_search(query).split(), []
+    for row in rows.values():
+        principals = set(row.logged.roles)
+        for grant in row.grants:
+            principals.update(map(str, grant.principals))
+        row.roles = roles_in_words(sorted(principals), faculties, translate)
+        text = fold_for_search(f"{row.name} {row.roles}")
+        if all(word in text for word in words):
+            matches.append(row)
+    return sorted(matches, key=lambda row: fold_for_search(row.name))
