@@ -18,6 +18,7 @@ from projections.rooms.commands import Answer, Change, Reserve
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.domain.term_rules import find_break
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.best_fit import rooms_suitable_for
@@ -75,6 +76,12 @@ def build_room_request(
     faculty, labs = config.faculty_names()[faculty_id], int(room.kind == LAB)
     request = Reserve(transaction_id, faculty_id, faculty, 0, title, term, 1 - labs, labs, fit=requirements)
     return request._replace(planned=room.id, by_name=True)
+
+
+def requested_break_name(booking: Booking) -> str | None:
+    """Return the name of the first break in which a requester's booking meets, or None."""
+    term_break = find_break(booking.requirements, booking.calendar) if booking.owner else None
+    return None if term_break is None else term_break.name
 
 
 def plan_answer(booking: Booking, role: Principal, *, approve: bool, reason: str = "", room: str = "") -> PlannedAnswer:

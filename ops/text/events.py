@@ -68,14 +68,17 @@ def _details_in_words(event: LogEvent, history: RequestHistory, translate: Trans
     yield from breaks_in_words(event, translate)
     if event.type != "TermRulesSet":
         return
-    old_rules = history.rules(event.body["term"], event.seq - 1)
+    old_rules, rules = (history.rules(event.body["term"], seq) for seq in (event.seq - 1, event.seq))
     for rule, label in translate.table("term_rules.fields").items():
-        value = event.body[rule]
-        if old_rules is not None and value == getattr(old_rules, rule):
+        attribute = "is_published" if rule == "published" else rule
+        value = getattr(rules, attribute)
+        if old_rules is not None and value == getattr(old_rules, attribute):
             continue
         if rule == "open_to":
             value = translate(f"term_rules.audiences.{value}")
-        elif rule == "lock_past":
+        elif rule in ("longest_hours", "days_ahead"):
+            value = value or translate("log.rules.no_limit")
+        elif isinstance(value, bool):
             value = translate("log.rules.on" if value else "log.rules.off")
         elif isinstance(value, tuple):
             listed = hours_in_words(value, translate) if rule == "hours" else ", ".join(value)

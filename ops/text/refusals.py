@@ -63,7 +63,7 @@ def violation_in_words(rule: str, values: Mapping[str, Any], translate: Translat
         return translate(f"details.{rule}_{values['open_to']}")
     if rule == term_rules.OUTSIDE_HOURS:
         values = {"hours": hours_in_words(parse_meeting_times(values["hours"]), translate)}
-    elif rule == term_rules.PAST_LOCKED:
+    elif "date" in values:
         values = {"date": date_in_words(parse_date(values["date"]), translate)}
     return translate(f"details.{rule}", **values)
 

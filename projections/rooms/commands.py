@@ -409,6 +409,7 @@ class SetTermDates(NamedTuple):
     attribution: Attribution | None = None
 
 
+@added_fields("published", "longest_hours", "days_ahead")
 class SetTermRules(NamedTuple):
     """Set or change the rules of a term (`term_rules.TermRules`), opening it if necessary. None keeps a value."""
 
@@ -424,6 +425,9 @@ class SetTermRules(NamedTuple):
     answer_days: int | None = None
     pending_max: int | None = None
     attribution: Attribution | None = None
+    published: bool | None = None
+    longest_hours: int | None = None
+    days_ahead: int | None = None
 
 
 class RaiseAlert(NamedTuple):

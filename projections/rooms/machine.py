@@ -79,7 +79,7 @@ class RoomsMachine:
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
         self.settings = DecisionSettings(
-            catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars, today=today
+            catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars, today=today, local_time=local_time
         )
         self._local_time = local_time or partial(log_time_in, UTC)
         self.inventory = WriteModel()
@@ -144,7 +144,7 @@ class RoomsMachine:
             case SetTermDates():
                 return term_dates.set_term_dates(self.inventory, self.settings, command)
             case SetTermRules():
-                return term_rules.set_term_rules(self.inventory, self.settings, command)
+                return term_rules.set_term_rules(self.inventory, self.settings, command, self.moment_at(now_us).day)
             case ChangeDirectory():
                 return decide_directory_change(self.inventory, self.settings.bounds, command, now_us)
             case RaiseAlert():

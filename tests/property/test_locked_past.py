@@ -49,9 +49,13 @@ STEPS = 250
 class RandomCommands:
     """Commands for past and future days alike, with and without the sender's date."""
 
-    def __init__(self, seed):
+    def __init__(self, seed, level):
         self.random, self.history = Random(seed), RequestHistory()
         self.campus = RuledCampus(lock_past=True, notice_hours=0, pending_max=50)
+        self.level = level
+        self.campus.raise_level(level)
+        if level >= 3:
+            self.campus.book("office", Requirements(5), REGISTRAR, "S1")
         for number in range(6):
             self.campus.book(f"class {number}", Requirements(5, hours=self.hours()), REGISTRAR)
 
@@ -71,7 +75,8 @@ class RandomCommands:
         return self.day(), start, start + 60
 
     def requirements(self):
-        series = Requirements(5, hours=self.hours())
+        is_all_week = self.level >= 3 and self.random.random() < 0.15
+        series = Requirements(5, hours=() if is_all_week else self.hours())
         return self.random.choice(
             (
                 series,
@@ -139,7 +144,7 @@ class RandomCommands:
         days = [FIRST_DAY + timedelta(offset) for offset in range((self.today - FIRST_DAY).days)]
         bookings = [booking for booking in self.history.bookings(TERM) if booking.confirmed_seq]
         return {
-            (booking.number, day, *meeting, booking.requirements.seats_on(day))
+            (booking.number, day, *meeting, booking.requirements.hours and booking.requirements.seats_on(day))
             for booking in bookings
             for day in days
             for meeting in booking.meetings_on(day)
@@ -149,8 +154,8 @@ class RandomCommands:
 @pytest.mark.slow
 def test_no_operation_changes_a_meeting_of_an_earlier_day():
     succeeded, refused = Counter(), Counter()
-    for seed in range(4):
-        commands = RandomCommands(seed)
+    for seed in range(8):
+        commands = RandomCommands(seed, level=2 + seed // 4)
         past = commands.past()
         for step in range(STEPS):
             if step % 12 == 11:

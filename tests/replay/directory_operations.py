@@ -98,6 +98,7 @@ class DirectoryOperations:
         yield OpenTerm(f"open {name}", name, (Room(name, "classroom", "annex", 10),), OPERATOR)
         yield SetTermDates(f"dates {name}", name, OPERATOR, "2031-03-03", "2031-04-25")
         yield SetTermRules(f"rules {name}", name, OPERATOR, "everyone", lock_past=True, pending_max=3)
+        yield SetTermRules(f"limits {name}", name, OPERATOR, longest_hours=8)
         self._ruled_term = name
         for day in (3, 4, 5):
             yield _room_request(f"{name} {day}", name, day)

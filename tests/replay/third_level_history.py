@@ -3,7 +3,16 @@
 from __future__ import annotations
 
 from es.machine import Accepted
-from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, Reinstate, Release, Reserve, SetTermDates
+from projections.rooms.commands import (
+    Amendment,
+    CorrectPlacements,
+    OpenTerm,
+    Reinstate,
+    Release,
+    Reserve,
+    SetTermDates,
+    SetTermRules,
+)
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import (
     AllBindingsCleared,
@@ -48,6 +57,7 @@ def add_third_level_history(driver):
     amend("by both", 12, IMPORTED)
     released_seq = do(Release("by undo", 1, OPERATOR, "not in the list", by_import=True), IMPORTED)
     do(Reinstate("by undo", 1, OPERATOR, "undone", released_seq), ROOT._replace(undone_import_id="import 3"))
+    do(SetTermRules("limits", TERM, OPERATOR, "operators", published=True, longest_hours=3, days_ahead=30))
 
 
 def add_people_history(driver):

@@ -53,7 +53,7 @@ def test_rules_are_printed_and_changed_one_by_one(site, ruled_term):
     [shown] = site.rows("term", "rules", ruled_term)
     assert shown["rules"] == {
         "open_to": "everyone", "hours": [], "lock_past": False, "request_rooms": [], "without_approval": [],
-        "notice_hours": 24, "answer_days": 7, "pending_max": 2,
+        "notice_hours": 24, "answer_days": 7, "pending_max": 2, "published": True, "longest_hours": 0, "days_ahead": 0,
     }  # fmt: skip
 
 
@@ -98,3 +98,61 @@ def test_of_50_simultaneous_requests_for_one_room_one_is_pending(site, ruled_ter
         replies = list(threads.map(lambda number: ask(site, ruled_term, "Talk", name=f"person {number}"), range(50)))
     assert sorted(getattr(reply, "code", "pending") for reply in replies) == ["NOT_FREE"] * 49 + ["pending"]
     assert len(site.rows("today", "--term", ruled_term)) == 1
+
+
+def test_limits_and_publication_are_set_by_command_and_page(site, ruled_term, browse, check_look):
+    site.run("term", "rules", ruled_term, "--longest-hours", 1, "--days-ahead", 3)
+    assert ask(site, ruled_term, "Talk").reason.code == "MEETING_TOO_LONG"
+    site.run("term", "rules", ruled_term, "--longest-hours", "none")
+    assert "up to 2031-03-15" in ask(site, ruled_term, "Talk").reason
+    assert "do not see the term" in site.run("term", "rules", ruled_term, "--open-to", "operators")
+    page = browse(f"/periodos/reglas?periodo={ruled_term}", language="en")
+    page.check("Publish the term")
+    page.fill("#days_ahead", "")
+    page.submit()
+    check_look(page, "published-rules")
+    [shown] = site.rows("term", "rules", ruled_term)
+    assert (shown["rules"]["published"], shown["rules"]["days_ahead"]) == (True, 0)
+    assert "Published: yes" in browse("/registro", language="en").text("#events")
+
+
+def test_today_names_the_break_of_a_request(site, ruled_term):
+    site.run("term", "dates", ruled_term, "--pause", "2031-03-19 Founders Day")
+    ask(site, ruled_term, "Talk")
+    assert "Founders Day" in pending(site, ruled_term)["Talk"]["detail"]
+
+
+def test_term_commands_name_their_side_effects(site, ruled_term, tmp_path, browse, check_look):
+    short_term, rooms = f"{ruled_term}-short", tmp_path / "rooms.csv"
+    assert f"use {ruled_term}" in site.run("term", "rules", ruled_term.upper(), "--lock-past", code=1)
+    assert "opened the new term" in site.run("term", "open", short_term, "--rooms", rooms, "--yes")
+    [reply] = site.rows("term", "dates", short_term, "2031-03-03", "2031-03-28")
+    assert not reply["opened"] and f"bypass the rules of {ruled_term}" in reply["warnings"][0]
+    page = browse("/periodos", language="en")
+    assert page.count(".note", short_term) == 1
+    check_look(page, "term-warnings")
+    assert "bypass" not in site.run("term", "rules", short_term, "--request-rooms", f"{ruled_term}-small")
+    rooms.write_text(rooms.read_text().rpartition("\n")[0])
+    assert "no longer matches" in site.run("term", "open", short_term, "--rooms", rooms, "--yes")
+
+
+@pytest.mark.parametrize("copies_rules", [True, False])
+def test_new_term_from_a_file_copies_the_rules_if_asked(site, ruled_term, tmp_path, browse, check_look, copies_rules):
+    site.run("term", "rules", ruled_term, "--request-rooms", f"Main, {ruled_term}-small")
+    new_term, rooms = f"{ruled_term}-next", tmp_path / "rooms.csv"
+    rooms.write_text(rooms.read_text().rpartition("\n")[0])
+    page = browse("/periodos/nuevo", language="en")
+    page.fill("#periodo", new_term)
+    if not copies_rules:
+        page.uncheck("[name=reglas]")
+    page.click("Import its rooms from a file")
+    page.upload("#archivo", rooms)
+    page.submit()
+    assert page.count(".note", f"{ruled_term}-small") == 1
+    if copies_rules:
+        check_look(page, "copied-rules")
+    page.submit()
+    rules = site.rows("term", "rules", new_term)[0]["rules"]
+    assert (rules is not None) == copies_rules
+    if copies_rules:
+        assert (rules["open_to"], rules["lock_past"], rules["request_rooms"]) == ("operators", True, ["Main"])

@@ -110,17 +110,18 @@ class MeetingTimeParser:
         has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))
         self._earliest_start = _EARLY if lacks_pm and not has_24_hours else EARLIEST
 
-    def read(self, cell: str, days: Sequence[int] = ()) -> Hours:
+    def read(self, cell: str, days: Sequence[int] = (), *, dash_is_range: bool = False) -> Hours:
         """Return the meeting times in a cell, or raise `TimeParseError`. `days` apply until the cell names any.
 
-        Start times are rounded down and end times up, to multiples of five minutes.
+        Start times are rounded down and end times up, to multiples of five minutes. Without `dash_is_range`, `Mo-We` is
+        refused, because in a timetable it may also mean two days.
         """
         is_exported = _AS_EXPORTED.fullmatch(cell) is not None
         text, position = _normalize(cell), 0
         meetings = set[tuple[int, int]]()
         for match in _RANGE.finditer(text):
             preceding_text = text[position : match.start()]
-            days = self._weekday_parser.read(preceding_text) or days
+            days = self._weekday_parser.read(preceding_text, dash_is_range=dash_is_range) or days
             if not days or re.search(r"\d", preceding_text):
                 raise TimeParseError("no_hours_there")
             start, end = _parse_start_and_end(match)

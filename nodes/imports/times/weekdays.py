@@ -149,7 +149,7 @@ class WeekdayParser:
             self._word_counts = self._count_words()
             self._choose_languages()
 
-    def read(self, text: str) -> Sequence[int]:
+    def read(self, text: str, *, dash_is_range: bool = False) -> Sequence[int]:
         """Return the days in a folded text, with 0 for Monday, or raise `TimeParseError`."""
         days: list[int] = []
         until = ""
@@ -164,7 +164,10 @@ class WeekdayParser:
                 until = word if fold_for_search(word) in _UNTIL else ""
             else:
                 named_days = self._days_of_word(word)
-                if until and days:
+                if until and days and dash_is_range:
+                    distance = (named_days[0] - days[-1]) % len(DAYS)  # a range may cross Sunday, as in Su-Th
+                    days += [(days[-1] + step) % len(DAYS) for step in range(1, distance)]
+                elif until and days:
                     if named_days[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named_days[0] < FRIDAY)):
                         raise TimeParseError("unclear_dash", text.strip(" ,;"))
                     days += range(days[-1] + 1, named_days[0])

@@ -239,6 +239,7 @@ class DatesRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
+@added_fields("published", "longest_hours", "days_ahead")
 class RulesRequest(NamedTuple):
     """A request to set the rules of a term (wire type REG). See `projections.rooms.commands.SetTermRules`."""
 
@@ -253,6 +254,9 @@ class RulesRequest(NamedTuple):
     answer_days: int | None = None
     pending_max: int | None = None
     attribution: Attribution | None = None
+    published: bool | None = None
+    longest_hours: int | None = None
+    days_ahead: int | None = None
 
 
 @added_fields("days")

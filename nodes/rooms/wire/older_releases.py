@@ -49,9 +49,11 @@ def needs_new_release(request: AnyMessage) -> bool:
 
 
 def type_tag_suffix(request: AnyMessage) -> str:
-    """Return the suffix of a LIB, REI or COR message's type tag that makes servers without its fields refuse it."""
+    """Return the suffix of a message's type tag that makes servers without its fields refuse it."""
     if isinstance(request, ReleaseRequest) and (request.at is not None or request.is_undo):
         return "3"
+    if isinstance(request, RulesRequest):
+        return "2" if request.published is not None or request.longest_hours or request.days_ahead else ""
     if isinstance(request, PlacementsRequest) and any(each.accounts is not None for each in request.amendments):
         return "3"
     return "2" if needs_new_release(request) else ""

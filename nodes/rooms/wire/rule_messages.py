@@ -17,7 +17,15 @@ from nodes.rooms.wire.fields import (
     validated_type,
 )
 from nodes.rooms.wire.messages import RulesRequest
-from projections.rooms.domain.term_rules import ANSWER_DAYS, NOTICE_HOURS, OPEN_TO, PENDING_MAX, ROOM_NAMES_MAX
+from projections.rooms.domain.term_rules import (
+    ANSWER_DAYS,
+    DAYS_AHEAD,
+    LONGEST_HOURS,
+    NOTICE_HOURS,
+    OPEN_TO,
+    PENDING_MAX,
+    ROOM_NAMES_MAX,
+)
 
 _OPEN_TO: Final = validated_type("text", f"must be one of {', '.join(OPEN_TO)}", lambda value: value in OPEN_TO)
 _ROOM_NAMES: Final = FieldType(list_reader(NAME.read, "name", 0, ROOM_NAMES_MAX), list)
@@ -36,4 +44,7 @@ REG: Final = declare_message(
     Field("dias_respuesta", "answer_days", integer_type(ANSWER_DAYS[0], ANSWER_DAYS[-1]), None),
     Field("pendientes", "pending_max", integer_type(PENDING_MAX[0], PENDING_MAX[-1]), None),
     Field("autor", "attribution", ATTRIBUTION, None),
+    Field("publicado", "published", BOOL, None),
+    Field("horas_max", "longest_hours", integer_type(0, LONGEST_HOURS[-1]), None),
+    Field("dias_max", "days_ahead", integer_type(0, DAYS_AHEAD[-1]), None),
 )

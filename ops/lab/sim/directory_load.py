@@ -197,6 +197,7 @@ class DirectoryLoad(RoomsLoad):
     def _generate_request_commands(self, name: int) -> Script:
         """Ask for a room, and end the latest request of either interface in one of the ways that it can end."""
         yield from self._open_term_with_rules()
+        yield SetTermRules("limits", RULED_TERM, REGISTRAR, longest_hours=2)
         for _ in range(3):
             number = next(self._request_ids)
             meeting = str(MONDAY + timedelta(number % 50)), 600, 660

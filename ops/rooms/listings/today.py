@@ -34,6 +34,7 @@ from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.term_rules import find_break
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
@@ -181,6 +182,9 @@ def _pending_decision_rows(
 def _request_row(booking: Booking, translate: Translations) -> Mapping[str, Any]:
     meetings = booking.dated_times(Times.of(booking.hours))
     [room] = booking.term.catalog.names(tuple(placement.room for placement in booking.placements))
+    detail = summarize_meetings(meetings, translate)
+    if term_break := find_break(booking.requirements, booking.calendar):
+        detail += f" (break: {term_break.name})"
     return _date_range_fields(meetings, date.min) | {
         "kind": PENDING_REQUEST,
         "section": booking.name,
@@ -189,7 +193,7 @@ def _request_row(booking: Booking, translate: Translations) -> Mapping[str, Any]
         "room": room,
         "faculty_id": booking.faculty_id,
         "transaction": booking.transaction_id,
-        "detail": summarize_meetings(meetings, translate),
+        "detail": detail,
         "term": booking.term.name,
         "request": booking.number,
         "owner": booking.owner,

@@ -25,6 +25,7 @@ from ops.rooms.operator_requests import (
     validate_request,
 )
 from ops.rooms.options.term_dates import parse_break_option, parse_date_option, read_calendar
+from ops.rooms.terms.side_effects import with_side_effects
 from ops.services.correction_effects import applied_effects
 from ops.services.term_dates import calendar_json_fields, find_term_calendar, format_term_break
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -157,11 +158,13 @@ def _read_change_details(
     """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
     seq, day = 0 if receipt is None else receipt.seq, today()
 
-    def read_dates_and_effects(history: RequestHistory) -> tuple[TermCalendar | None, Sequence[BookingEffect]]:
-        return find_term_calendar(history, command.term, {}), applied_effects(history, command, seq, day)
+    def read_details(history: RequestHistory) -> ReplyDetails | None:
+        if (calendar := find_term_calendar(history, command.term, {})) is None:
+            return None
+        details = _build_reply_details(calendar, applied_effects(history, command, seq, day), output)
+        return with_side_effects(details, history, command.term, receipt)
 
-    calendar, effects = read_once_committed(cluster, receipt, read_dates_and_effects) or (None, None)
-    return build_effect_details(None, output) if calendar is None else _build_reply_details(calendar, effects, output)
+    return read_once_committed(cluster, receipt, read_details) or build_effect_details(None, output)
 
 
 def _build_reply_details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:

@@ -25,6 +25,7 @@ from ops.rooms.operator_requests import (
     validate_request,
 )
 from ops.rooms.options.import_files import print_room_file_summary, read_room_file, room_list_options
+from ops.rooms.terms.side_effects import with_side_effects
 from ops.services.logged_settings import current_configuration
 from ops.terminal.confirmation import ask_confirmation, yes_option
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -64,6 +65,14 @@ def describe_released_allocations(cluster: ClusterOptions, term: str, receipt: R
         return ReplyDetails({"released": None}, ())
     lines = [f"released     {describe_allocation(lifecycle)}" for lifecycle in released_requests]
     return ReplyDetails({"released": list(map(_allocation_json_fields, released_requests))}, lines)
+
+
+def _read_change_details(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
+    details = describe_released_allocations(cluster, term, receipt)
+    if details.fields["released"] is None:  # do not wait for the log a second time
+        return details
+    add_side_effects = partial(with_side_effects, details, name=term, receipt=receipt)
+    return read_once_committed(cluster, receipt, add_side_effects) or details
 
 
 def _parse_rename(value: str) -> tuple[str, str]:
@@ -157,7 +166,7 @@ def open_term(
         request,
         principal,
         ReplyOptions(retry_command, cluster_flags, output),
-        partial(describe_released_allocations, cluster, name),
+        partial(_read_change_details, cluster, name),
     )
 
 

@@ -22,14 +22,25 @@ from ops.rooms.operator_requests import (
     validate_request,
 )
 from ops.rooms.options.default_term import require_term
+from ops.rooms.terms.side_effects import with_side_effects
 from ops.services.term_rules import format_opening_hours, parse_opening_hours
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
 from ops.terminal.time_zone import warn_if_zone_is_unknown
-from projections.rooms.domain.term_rules import ANSWER_DAYS, NOTICE_HOURS, OPEN_TO, PENDING_MAX, TermRules
+from projections.rooms.domain.term_rules import (
+    ANSWER_DAYS,
+    DAYS_AHEAD,
+    LONGEST_HOURS,
+    NOTICE_HOURS,
+    OPEN_TO,
+    PENDING_MAX,
+    TermRules,
+)
 from projections.rooms.history.store import RequestHistory
 
 _EMPTY_VALUES = {"hours": "any", "request_rooms": "all", "without_approval": "none"}
+_FLAGS = {"lock_past": "lock-past", "published": "publish"}
+_LIMITS = ("longest_hours", "days_ahead")
 
 
 def _names_option(name: str, help_text: str) -> Callable[[Any], Any]:
@@ -45,16 +56,30 @@ def _number_option(name: str, allowed: range, help_text: str) -> Callable[[Any],
     return click.option(name, type=click.IntRange(allowed[0], allowed[-1]), metavar="N", help=help_text)
 
 
+def _limit_option(name: str, allowed: range, help_text: str) -> Callable[[Any], Any]:
+    def parse_limit(text: str) -> int:
+        if text.lower() == "none":
+            return 0
+        if not text.isdecimal() or int(text) not in allowed:
+            raise ValueError(f"must be a whole number from {allowed[0]} to {allowed[-1]}, or none")
+        return int(text)
+
+    return click.option(name, type=parse_limit, metavar="N", help=help_text)
+
+
 @click.command("rules")
 @click.argument("name", metavar="TERM", type=NAME)
 @click.option("--open-to", type=click.Choice(OPEN_TO), help="Who may book. Initially faculties.")
 @click.option("--hours", type=parse_opening_hours, metavar="HOURS", help='Opening hours such as "Mo-Fr 7-21", or any.')
-@click.option("--lock-past/--no-lock-past", default=None, help="Refuse changes to the meetings of earlier days.")
+@click.option("--lock-past/--no-lock-past", default=None, help="Protect earlier days and meetings that have begun.")
 @_names_option("--request-rooms", "The rooms, buildings or labels that requesters may ask for, or all.")
 @_names_option("--without-approval", "Those that are granted at once for a single meeting, or none.")
 @_number_option("--notice-hours", NOTICE_HOURS, "The notice for a request that needs approval. Initially 24.")
 @_number_option("--answer-days", ANSWER_DAYS, "The days after which a pending request expires. Initially 7.")
 @_number_option("--pending-max", PENDING_MAX, "Each person's requests pending or granted at once. Initially 5.")
+@click.option("--publish/--no-publish", "published", default=None, help="Show it to lecturers, visitors and feeds.")
+@_limit_option("--longest-hours", LONGEST_HOURS, "The longest meeting of a request, or none. Initially none.")
+@_limit_option("--days-ahead", DAYS_AHEAD, "How far ahead its last meeting may be, or none. Initially none.")
 @as_option
 @cluster_options
 @output_option(TABLE, JSON)
@@ -67,6 +92,9 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
 
     Operators are exempt. Faculties and their programs obey --open-to, --hours and --lock-past. Requesters obey all
     rules, and can never change the past. In a term without rules, faculties may book anything and requesters nothing.
+
+    Without --publish or --no-publish, changing --open-to to operators hides a term that has not begun or has no
+    bookings, and changing it to another value publishes the term.
 
     Exit status 0 if the term has these rules, 1 if the servers refuse, 3 if no primary was reached or the outcome is
     unknown, 130 after Ctrl-C.
@@ -113,28 +141,34 @@ def _print_rules(name: str, cluster: ClusterOptions, output: str) -> None:
 
 def _read_new_rules(name: str, cluster: ClusterOptions, receipt: Receipt | None) -> ReplyDetails:
     """Describe all rules after a change. The reply has none, so this needs a local log."""
-    rules = read_once_committed(cluster, receipt, lambda history: history.rules(name))
-    return (
-        ReplyDetails({}, ()) if rules is None else ReplyDetails({"rules": rules.to_json_fields()}, _rule_lines(rules))
-    )
+
+    def read_details(history: RequestHistory) -> ReplyDetails | None:
+        if (rules := history.rules(name)) is None:
+            return None
+        details = ReplyDetails({"rules": rules.to_json_fields()}, _rule_lines(rules))
+        return with_side_effects(details, history, name, receipt)
+
+    return read_once_committed(cluster, receipt, read_details) or ReplyDetails({}, ())
 
 
 def _format_value(rule: str, value: Any) -> str:
-    if rule == "lock_past":
+    if rule in _FLAGS:
         return "yes" if value else "no"
+    if rule in _LIMITS:
+        return str(value or "none")
     if rule not in _EMPTY_VALUES:
         return str(value)
     return (format_opening_hours(value) if rule == "hours" else ", ".join(value)) or _EMPTY_VALUES[rule]
 
 
 def _rule_lines(rules: TermRules) -> list[str]:
-    values = rules._asdict().items()
+    values = rules._replace(published=rules.is_published)._asdict().items()
     return [printable_text(f"{rule.replace('_', '-'):<17} {_format_value(rule, value)}") for rule, value in values]
 
 
 def _retry_options(changes: dict[str, Any]) -> Iterator[str]:
     for rule, value in changes.items():
-        if rule == "lock_past":
-            yield "--lock-past" if value else "--no-lock-past"
+        if rule in _FLAGS:
+            yield f"--{_FLAGS[rule]}" if value else f"--no-{_FLAGS[rule]}"
         else:
             yield pasteable_option(f"--{rule.replace('_', '-')}", _format_value(rule, value))

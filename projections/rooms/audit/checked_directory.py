@@ -46,6 +46,7 @@ _LEVELS: Final = {
     ("SubjectBound", 1): 3,
     ("BindingCleared", 1): 3,
     ("AllBindingsCleared", 1): 3,
+    ("TermRulesSet", 2): 3,
 }
 """The format level of each event type and version that needs one."""
 
@@ -101,6 +102,10 @@ class CheckedDirectory:
             self._people.apply(record)
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
+
+    @property
+    def format_level(self) -> int:
+        return self._format_level
 
     def is_coordinator(self, stamp: Stamp, faculty: str) -> bool:
         """Return whether an event names a person or token that may answer the requests of this faculty."""

@@ -17,18 +17,21 @@ from projections.rooms.audit.checked_calendar import DAY, SLOT_MINUTES, times_of
 from projections.rooms.audit.client_observations import Transaction, format_transaction
 from projections.rooms.audit.dated_occupancy import DatedOccupancy
 from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.event_encoding import Stamp
 
 _ADMITTED_ROLES: Final = {"operators": (), "faculties": ("faculty",), "everyone": ("faculty", "requester")}
 _REQUESTS_A_DAY: Final = 100
 
 
+@added_fields("format_level")
 class RuledEvent(NamedTuple):
     """An event of a term with rules. `is_coordinator` is whether its person or token may answer for the faculty."""
 
     record: events.Record
     stamp: Stamp
     is_coordinator: bool
+    format_level: int = 2
 
     @property
     def today(self) -> date:
@@ -77,6 +80,8 @@ class CheckedRules:
         gains_room = any(times & ~old_rooms.get(room, 0) for room, times in new_rooms.items())
         if role not in _ADMITTED_ROLES[rules.open_to] and (gains_room or type(event.record) is events.Denied):
             yield f"is booked by a {role}, although the term is open only to {rules.open_to}"
+        if event.format_level >= 3 and (rules.lock_past or role == "requester"):
+            yield from self._check_elapsed_times(event, before, after)
         old_rooms, new_rooms = (
             (old_rooms if before and before.hours else {}),
             (new_rooms if after and after.hours else {}),
@@ -99,6 +104,22 @@ class CheckedRules:
             if any(before.seats_on(day) != after.seats_on(day) for day in days):
                 yield "changes the enrollment of an earlier day, although the past is locked"
 
+    def _check_elapsed_times(
+        self, event: RuledEvent, before: CheckedBooking | None, after: CheckedBooking | None
+    ) -> Iterator[str]:
+        """Check the earlier days of a booking without meeting times, and today's meetings of any other."""
+        if (calendar := self._occupancy.calendar) is None:
+            return
+        old_rooms, new_rooms = self._room_times(before), self._room_times(after)
+        if any(booking and not booking.hours for booking in (before, after)):
+            past = calendar.slot_mask_for_days(None, event.today - timedelta(1))
+            if any((old_rooms.get(room, 0) ^ new_rooms.get(room, 0)) & past for room in old_rooms | new_rooms):
+                yield "changes its rooms of an earlier day, although the past is locked"
+        elif event.today in calendar:
+            lost_times = reduce(or_, old_rooms.values(), 0) & ~reduce(or_, new_rooms.values(), 0)
+            if lost_times & calendar.meeting(event.today, 0, event.stamp.minute + SLOT_MINUTES):
+                yield "loses a meeting that has begun, although the past is locked"
+
     def _add_request(
         self, event: RuledEvent, transaction: Transaction, booking: CheckedBooking, labels: Mapping[str, Set[str]]
     ) -> Iterator[str]:
@@ -112,11 +133,23 @@ class CheckedRules:
         [room_names] = (labels[room] for room in booking.rooms)
         if rules.request_rooms and room_names.isdisjoint(map(normalize_name, rules.request_rooms)):
             yield "asks for a room that cannot be requested"
-        if len(starts) == 1 and not room_names.isdisjoint(map(normalize_name, rules.without_approval)):
+        calendar, times = self._occupancy.calendar, self._effective_times(booking, booking.times)
+        assert calendar is not None
+        too_many_slots = "1" * (60 * rules.longest_hours // SLOT_MINUTES + 1)
+        for day in calendar.dates(times):
+            if rules.longest_hours and too_many_slots in f"{calendar.slots_on_day(times, day):b}":
+                yield f"asks for too long a meeting on {day}"
+            if 0 < rules.days_ahead < (day - event.today).days:
+                yield f"asks for {day}, which is too far ahead"
+        is_in_break = event.format_level >= 3 and times & ~calendar.class_days
+        is_exempt_room = not room_names.isdisjoint(map(normalize_name, rules.without_approval))
+        if len(starts) == 1 and is_exempt_room and not is_in_break:
             self._without_approval.add(transaction)
         elif starts[0] < 60 * rules.notice_hours:
             yield "is requested with too little notice"
-        if event.record.hold_ms > 60_000 * min(starts[0], 24 * 60 * rules.answer_days):
+        # The log has no time zone, and the clocks may go back by an hour before the meeting.
+        minutes_left = starts[0] + (60 if event.format_level >= 3 else 0)
+        if event.record.hold_ms > 60_000 * min(minutes_left, 24 * 60 * rules.answer_days):
             yield "is held beyond the days to answer, or its first meeting"
         if sum(self._is_open(event, other) for other in self._open_by_owner[owner]) >= rules.pending_max:
             yield "exceeds its owner's limit of pending requests"

@@ -191,7 +191,9 @@ class RoomsChecker:
         if stamp is None or stamp.role not in ("operator", "faculty", "requester"):
             self._report_violation("role", f"{entry.type} records no role, although its term has rules")
             return
-        event = RuledEvent(record, stamp, self._directory.is_coordinator(stamp, entry.actor))
+        event = RuledEvent(
+            record, stamp, self._directory.is_coordinator(stamp, entry.actor), self._directory.format_level
+        )
         for transaction, booking in before.items():
             term.rules.check(event, transaction, booking, term.rooms.labels)
 

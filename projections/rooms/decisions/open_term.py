@@ -123,11 +123,11 @@ def _replace_room_list(
 
 
 def _renamed_rules_events(state: WriteModel, command: OpenTerm, term: Term, new_list: Catalog) -> list[Event]:
-    """Return the event that updates the term's rules, if they name a room that the new list renames."""
+    """Return the event that updates the term's rules, if they name a room or building that the new list renames."""
     if term.rules is None:
         return []
     transaction_id, _, _, actor, renames = all_fields(command)[:5]
-    rules = term.rules.with_renamed_rooms(find_renamed_rooms(term.catalog, new_list, renames), new_list)
+    rules = term.rules.with_room_list(term.catalog, new_list, find_renamed_rooms(term.catalog, new_list, renames))
     # This event ends a transaction too, so it needs an unused id of its own.
     request_id = request_id_of(str(uuid5(NAMESPACE_OID, transaction_id)))
     if rules == term.rules or state.find_admin_outcome(actor, request_id) is not None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import date
+from datetime import date, datetime
 from functools import lru_cache
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
@@ -73,6 +73,9 @@ class DecisionSettings:
     terms: frozenset[str] | None = None
     calendars: Mapping[str, TermCalendar] | None = None
     today: Callable[[int], date] | None = None
+    local_time: Callable[[int], datetime] | None = None
+    first_unlocked_day: str = ""
+    """Set for a request without meeting times in a term whose past is locked."""
 
     def calendar_of(self, term: str) -> TermCalendar | None:
         return self.calendars.get(term) if self.calendars else None
@@ -334,6 +337,8 @@ def _propose_or_deny(
             *configured_date_events(settings, term, request_id),
         ]
     catalog = term.catalog
+    if settings.first_unlocked_day:
+        command = _limit_request_from_today(settings, command, term, now_us, settings.first_unlocked_day) or command
     selection, policy_number, shortages = _select_rooms(settings, command, term)
     if commands.NOT_ENOUGH_ROOMS in shortages and (
         future_command := _limit_request_from_today(settings, command, term, now_us, sender_day)

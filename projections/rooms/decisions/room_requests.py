@@ -24,9 +24,10 @@ from projections.rooms.decisions.results import (
     rejection_event,
     violation_result,
 )
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.limits import ID_MAX
-from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.moment import Moment, clock_change_minutes
 from projections.rooms.domain.periods import union
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY
@@ -46,7 +47,9 @@ from projections.rooms.domain.term_rules import (
     Rejection,
     RuleViolation,
     TermRules,
+    find_break,
     find_rule_violation,
+    has_begun,
     minutes_until,
     requested_meetings,
     starting_today,
@@ -98,7 +101,7 @@ def decide_room_request(
     )  # fmt: skip
     if not is_retry(state, command):
         try:
-            hold_ms, needs_approval = _check_room_request(state, term, owner, now, command)
+            hold_ms, needs_approval = _check_room_request(state, settings, term, owner, now, command, now_us)
         except _InvalidRequest as error:
             return ReadResult(error.args[0])
         except InvalidDates as error:
@@ -113,7 +116,13 @@ def decide_room_request(
 
 
 def _check_room_request(
-    state: WriteModel, term: Term | None, owner: str, now: Moment, command: Reserve
+    state: WriteModel,
+    settings: DecisionSettings,
+    term: Term | None,
+    owner: str,
+    now: Moment,
+    command: Reserve,
+    now_us: int,
 ) -> tuple[int, bool]:
     """Return how long to hold the room, and whether it needs approval. Raises _InvalidRequest or InvalidDates."""
 
@@ -126,7 +135,8 @@ def _check_room_request(
         )
     rules, catalog, requirements = term.rules, term.catalog, command.fit or ANY
     room = next((room for room in catalog.current_rooms if room.id == command.planned), None)
-    if violation := find_rule_violation(rules, REQUESTER_ROLE, requirements, term.calendar, now, room):
+    has_level_3 = state.directory.format_level >= POSITIONS_LEVEL
+    if violation := find_rule_violation(rules, REQUESTER_ROLE, requirements, term.calendar, now, room, has_level_3):
         raise _InvalidRequest(violation_result(command.transaction_id, violation))
     if command.planned is None or command.classrooms + command.labs != 1:
         raise refusal(commands.BAD_FIELD, "a request needs exactly one room; name it (prevista)")
@@ -138,13 +148,19 @@ def _check_room_request(
         raise refusal(commands.FORBIDDEN, "a requester may not set accounts (cuentas); ask the faculty")
     if requirements.origin or requirements.group or requirements.also:
         raise refusal(commands.BAD_FIELD, "a request cannot be a section; leave out grupo, tambien and origen")
-    meetings = requested_meetings(resolve_dates(requirements, term.calendar), term.calendar).occurrences()
+    requirements = resolve_dates(requirements, term.calendar)
+    meetings = requested_meetings(requirements, term.calendar).occurrences()
     if not meetings:
         raise refusal(commands.BAD_FIELD, "a request needs meeting times within the dates of its term")
     if violation := _find_exceeded_limit(state, term, rules, owner, now):
         raise _InvalidRequest(violation_result(command.transaction_id, violation))
-    hold_minutes = min(rules.answer_days * 24 * 60, minutes_until(meetings[0], now))
-    return hold_minutes * _MINUTE_MS, rules.needs_approval(room, len(meetings))
+    minutes_left = minutes_until(meetings[0], now)
+    if settings.local_time is not None:
+        # The audit allows an additional hour for clocks that go back, but only from level 3.
+        minutes_left -= max(clock_change_minutes(settings.local_time, now_us, minutes_left), -60 if has_level_3 else 0)
+    hold_minutes = min(rules.answer_days * 24 * 60, max(minutes_left, 1))
+    is_in_break = has_level_3 and find_break(requirements, term.calendar) is not None
+    return hold_minutes * _MINUTE_MS, rules.needs_approval(room, len(meetings), is_in_break)
 
 
 def _find_exceeded_limit(
@@ -197,7 +213,7 @@ def review_answer(state: WriteModel, caller: Caller, now: Moment, command: Answe
     if not meetings:  # the term's dates or breaks changed while the request was pending
         return ReadResult(violation_result(transaction_id, RuleViolation(NO_MEETINGS_LEFT, {})))
     # An outage extends the deadline, possibly beyond the start of the first meeting.
-    if minutes_until(meetings[0], now) <= 0:
+    if has_begun(meetings[0], now):
         return Accepted((rejection_event(hold, Rejection(BEGUN)),), rejected_result(transaction_id))
     return decision
 

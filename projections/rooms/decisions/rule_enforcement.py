@@ -7,23 +7,25 @@ rule. Retries cause no events, and therefore get their first answer even if the 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Any
 
 from es.machine import Accepted, Decision, Event, ReadResult
 from projections.rooms import events
 from projections.rooms.commands import Answer, Reinstate, Release, Reserve
-from projections.rooms.decisions import room_requests
+from projections.rooms.decisions import locked_past, room_requests
 from projections.rooms.decisions.booking_states import changed_bookings
 from projections.rooms.decisions.callers import Caller
 from projections.rooms.decisions.field_validation import find_bad_field
 from projections.rooms.decisions.instructor_changes import amends_own_class, decide_instructor_change
 from projections.rooms.decisions.reserve import DecisionSettings, decide_reserve
 from projections.rooms.decisions.results import violation_result
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.effects import BookingEffect, effect_between
 from projections.rooms.domain.ended_meetings import altered_past_meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, WHOLE_TERM
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.domain.term_rules import (
     FACULTY_ROLE,
@@ -90,11 +92,32 @@ def decide_under_rules(
         return decision
     # The correction that may follow a reinstatement only records which meetings did not return.
     event = decision.events[0 if type(command) is Reinstate else -1]
-    effects = [effect_between(before, after) for _, (before, after) in changed_bookings(state, event)]
+    effects = _effects_of(state, event)
     if caller.role == REQUESTER_ROLE and not all(map(room_requests.is_cancellation, effects)):
         return room_requests.refuse_requester(command)
     violation = next(filter(None, _check_event(state, term, caller.role, now, event, effects)), None)
+    if violation is None and _has_strict_lock(state, term, caller.role):
+        violation = locked_past.check_locked_times(effects, now)
+        # A change for the rest of the term should not fail because of this morning's meeting, so try a later start.
+        later_command = violation and locked_past.without_locked_times(command, effects, now)
+        if later_command and later_command != command:
+            later = decide_under_rules(state, settings, term, caller, now, decide, later_command, now_us)
+            if isinstance(later, Accepted):
+                # Reporting success for a running meeting that stays would suggest that its room is free.
+                has_effect = not all(effect.is_empty for effect in _effects_of(state, later.events[-1]))
+                if has_effect or not locked_past.erases_running_meeting(effects[0], now):
+                    return later
     return decision if violation is None else ReadResult(violation_result(command.transaction_id, violation))
+
+
+def _effects_of(state: WriteModel, event: Event) -> list[BookingEffect]:
+    return [effect_between(before, after) for _, (before, after) in changed_bookings(state, event)]
+
+
+def _has_strict_lock(state: WriteModel, term: Term, role: str) -> bool:
+    """Return whether the checks of `locked_past` apply."""
+    is_locked = term.rules is not None and term.rules.locks_past_for(role)
+    return is_locked and state.directory.format_level >= POSITIONS_LEVEL
 
 
 def _decide_faculty_request(
@@ -109,6 +132,13 @@ def _decide_faculty_request(
             return ReadResult(violation_result(command.transaction_id, violation))
         if command.fit is not None and term.rules is not None and term.rules.lock_past:
             command = command._replace(fit=starting_today(command.fit, now.day))
+        requirements = command.fit or ANY
+        if not (requirements.hours or requirements.dates) and _has_strict_lock(state, term, FACULTY_ROLE):
+            names_days = requirements.weeks or requirements.since == WHOLE_TERM
+            if not names_days and term.calendar is not None and now.day in term.calendar:
+                settings = replace(settings, first_unlocked_day=str(now.day))
+            elif violation := locked_past.check_earlier_days(Times.of(requirements.times), term.calendar, now):
+                return ReadResult(violation_result(command.transaction_id, violation))
     return decide_reserve(state, settings, command, now_us)
 
 
@@ -130,6 +160,9 @@ def _check_event(
         meetings = requested_meetings(outcome.fit, term.calendar)
         returning_times = meetings.stored - kept_times - Times.during(record.skipped)
         yield check_new_meetings(rules, role, meetings._replace(stored=returning_times), now)
+        if not outcome.fit.hours and _has_strict_lock(state, term, role):
+            returning_times = Times.of(outcome.fit.times) - kept_times - Times.during(record.skipped)
+            yield locked_past.check_earlier_days(returning_times, term.calendar, now)
     for effect in effects:
         yield from _check_effect(rules, role, now, effect)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 from es.machine import Accepted, Decision, Event, ReadResult
 from projections.rooms import commands, events
 from projections.rooms.commands import SetTermRules, TermChangeResult
@@ -11,14 +13,17 @@ from projections.rooms.decisions.results import invalid_result, not_activated_re
 from projections.rooms.decisions.term_dates import answer_before_term_change, open_configured_term
 from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.term_rules import TermRules
+from projections.rooms.domain.term_rules import EVERYONE, OPERATORS, TermRules
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of
 from projections.rooms.policies.best_fit import catalog_index
+from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
 
-def set_term_rules(state: WriteModel, settings: DecisionSettings, command: SetTermRules) -> Decision:
+def set_term_rules(
+    state: WriteModel, settings: DecisionSettings, command: SetTermRules, today: date = date.min
+) -> Decision:
     """Decide new rules for a term, and open it if necessary. Their ranges are checked when the message is decoded."""
     transaction_id, request_id = command.transaction_id, request_id_of(command.transaction_id)
     if state.directory.format_level < required_level(events.TermRulesSet):
@@ -32,6 +37,18 @@ def set_term_rules(state: WriteModel, settings: DecisionSettings, command: SetTe
             reason = truncate_reason(f"the term has no room, building or label {name}; see `aulario room list`")
             return ReadResult(invalid_result(transaction_id, commands.NO_SUCH_ROOM, reason))
     rules, reply = changed_rules(old_rules, command), TermChangeResult(transaction_id, command.term)
+    is_activated = state.directory.format_level >= required_level(events.TermRulesSet, version=2)
+    is_in_use = is_activated and term is not None and _is_in_use(state, term, today)
+    is_published = _is_published_after(old_rules or TermRules(), command, is_in_use)
+    if rules.open_to == EVERYONE and not is_published:
+        reason = "a term that is open to everyone cannot be hidden; open it only to faculties or operators"
+        return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, reason))
+    # The default is not stored, so that older releases can read the event.
+    rules = rules._replace(published=None)
+    if rules.is_published != is_published:
+        rules = rules._replace(published=is_published)
+    if not is_activated and (rules.published is not None or rules.longest_hours or rules.days_ahead):
+        return ReadResult(not_activated_result(transaction_id))
     if rules == old_rules:
         return ReadResult(reply)
     new_events: list[Event] = []
@@ -40,6 +57,20 @@ def set_term_rules(state: WriteModel, settings: DecisionSettings, command: SetTe
         new_events += configured_date_events(settings, term, request_id)
     rules_event = event_of(events.TermRulesSet(term.number, *rules), command.actor, request_id)
     return Accepted([*new_events, rules_event], reply)
+
+
+def _is_published_after(old_rules: TermRules, command: SetTermRules, is_in_use: bool) -> bool:
+    if command.published is not None:
+        return command.published
+    if command.open_to in (None, old_rules.open_to):
+        return old_rules.is_published
+    # Suspending the bookings of a running term must not empty everyone's calendar.
+    return command.open_to != OPERATORS or (old_rules.is_published and is_in_use)
+
+
+def _is_in_use(state: WriteModel, term: Term, today: date) -> bool:
+    has_begun = term.calendar is not None and term.calendar.first <= today
+    return has_begun and (bool(term.past) or any(state.confirmed_outcomes(term)))
 
 
 def changed_rules(before: TermRules | None, command: SetTermRules) -> TermRules:

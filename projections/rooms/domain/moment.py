@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import UTC, date, datetime, timedelta, tzinfo
 from functools import lru_cache
 from typing import NamedTuple
@@ -33,12 +34,26 @@ def meetings_after(moment: Moment, hours: Hours, calendar: TermCalendar) -> Time
 
     Without hours, each day is one meeting.
     """
+    later = Times.of(hours) - whole_meetings(hours or WHOLE_DAYS, elapsed_times(moment, calendar))
+    return later if later.overlaps(requested_times(calendar, hours)) else NEVER
+
+
+def elapsed_times(moment: Moment, calendar: TermCalendar) -> Times:
+    """Return the times up to a moment, including the slot that contains it."""
     elapsed = calendar.days(None, moment.day - timedelta(days=1))
     if moment.day in calendar:
         end_of_slot = (moment.minute // SLOT_MINUTES + 1) * SLOT_MINUTES
         elapsed |= Times((span_on_date(moment.day, 0, end_of_slot, calendar),))
-    later = Times.of(hours) - whole_meetings(hours or WHOLE_DAYS, elapsed)
-    return later if later.overlaps(requested_times(calendar, hours)) else NEVER
+    return elapsed
+
+
+def clock_change_minutes(local_time: Callable[[int], datetime], now_us: int, minutes_ahead: int) -> int:
+    """Return how far the clocks go forward before they show `minutes_ahead` more. Negative if they go back."""
+    now = local_time(now_us)
+    # A machine's own zone is a fixed offset, so the zone of the later time may differ from that of `now`.
+    later_zone = local_time(now_us + minutes_ahead * 60_000_000).tzinfo
+    later = (now + timedelta(minutes=minutes_ahead)).replace(tzinfo=later_zone)
+    return ((later.utcoffset() or timedelta()) - (now.utcoffset() or timedelta())) // timedelta(minutes=1)
 
 
 def log_time_in(zone: tzinfo | None, ts_us: int) -> datetime:

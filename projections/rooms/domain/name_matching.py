@@ -7,6 +7,7 @@ it never merges two programs.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Final
@@ -68,6 +69,17 @@ def normalize_term_name(term: str) -> str:
     return _ROMAN.sub(lambda numeral: str(len(numeral.group())), normalize_name(term))
 
 
+def find_similar_term(name: str, terms: Iterable[str]) -> str | None:
+    """Return a term whose name differs from `name` at most in case, accents, punctuation or leading zeros."""
+
+    def spellings(term: str) -> set[str]:
+        # Both are needed: 2028-01 resembles 202801 with its zero, and 2028.1 without it.
+        return {search_key(term), search_key(normalize_term_name(" ".join(_WORDS.findall(term)) or term))}
+
+    name_spellings = spellings(name)
+    return next((term for term in terms if name_spellings & spellings(term)), None)
+
+
 def are_alike(one: str, other: str) -> bool:
     """Return whether two program names are equal once normalized, or one is a course code that begins the other."""
     shorter, longer = sorted((normalize_name(one), normalize_name(other)), key=len)
@@ -123,6 +135,17 @@ def find_renamed_rooms(before: Catalog, listed: Catalog, said: Iterable[tuple[st
         ):
             renames[old_id] = numbers.pop(building_and_number)
     return renames
+
+
+def find_renamed_buildings(before: Catalog, listed: Catalog, new_ids: Mapping[str, str]) -> dict[str, str]:
+    """Return the new name of each renamed building. A building that was divided or merged is not renamed."""
+    new_buildings = {room.id: room.building for room in listed.current_rooms}
+    pairs = set()
+    for room in before.current_rooms:
+        if new_building := new_buildings.get(new_ids.get(room.id, room.id)):
+            pairs.add((room.building, new_building))
+    old_counts, new_counts = Counter(old for old, _ in pairs), Counter(new for _, new in pairs)
+    return {old: new for old, new in sorted(pairs) if old != new and old_counts[old] == new_counts[new] == 1}
 
 
 def guess_renamed_rooms(

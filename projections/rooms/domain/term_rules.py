@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import unicodedata
 from collections.abc import Iterable, Mapping
-from datetime import date
+from datetime import date, timedelta
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
@@ -12,11 +12,12 @@ from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours, format_hours_compactly, hour_texts, parse_meeting_times
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.name_matching import find_renamed_buildings, normalize_name
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import Break, Occurrence, TermCalendar
+from projections.rooms.domain.tuple_compatibility import added_fields
 
 OPERATOR_ROLE: Final = "operator"
 FACULTY_ROLE: Final = "faculty"
@@ -32,6 +33,8 @@ OPEN_TO: Final = (OPERATORS, FACULTIES, EVERYONE)
 NOTICE_HOURS: Final = range(366 * 24 + 1)
 ANSWER_DAYS: Final = range(1, 367)
 PENDING_MAX: Final = range(1, 1_001)
+LONGEST_HOURS: Final = range(1, 25)
+DAYS_AHEAD: Final = range(1, 367)
 ROOM_NAMES_MAX: Final = 150
 """Maximum number of names in `request_rooms`, and in `without_approval`, so that both fit in one event."""
 
@@ -49,6 +52,9 @@ NOTICE_TOO_SHORT: Final = "NOTICE_TOO_SHORT"
 TOO_MANY_PENDING: Final = "TOO_MANY_PENDING"
 TOO_MANY_TODAY: Final = "TOO_MANY_TODAY"
 NO_MEETINGS_LEFT: Final = "NO_MEETINGS_LEFT"
+MEETING_BEGUN: Final = "MEETING_BEGUN"
+MEETING_TOO_LONG: Final = "MEETING_TOO_LONG"
+TOO_FAR_AHEAD: Final = "TOO_FAR_AHEAD"
 
 VIOLATION_TEXTS: Final = {
     TERM_NOT_OPEN: "the term is open only to {open_to} (rule open-to); ask an operator",
@@ -62,6 +68,9 @@ VIOLATION_TEXTS: Final = {
     ),
     TOO_MANY_TODAY: "limit of {limit} requests a day reached; try again tomorrow",
     NO_MEETINGS_LEFT: "all meetings of the request now fall in a break or outside the term; reject it with that reason",
+    MEETING_BEGUN: "the meeting on {date} has begun (rule lock-past); choose later meetings, or ask an operator",
+    MEETING_TOO_LONG: "a meeting is longer than {limit} h (rule longest-hours); choose a shorter time",
+    TOO_FAR_AHEAD: "a meeting is too far ahead (rule days-ahead); choose dates up to {date}",
 }
 
 DECLINED: Final = "declined"
@@ -91,17 +100,21 @@ class RuleViolation(NamedTuple):
         return VIOLATION_TEXTS[self.rule].format(**values)
 
 
+@added_fields("published", "longest_hours", "days_ahead")
 class TermRules(NamedTuple):
     """The rules of a term. Operators are exempt, faculties obey the first three, and requesters obey all.
 
     - `open_to`: who may book, one of OPEN_TO
     - `hours`: the opening hours; empty for any
-    - `lock_past`: meetings of earlier days cannot be added, moved or cancelled
+    - `lock_past`: meetings of earlier days cannot be added, moved or cancelled, nor those that have begun removed
     - `request_rooms`: the rooms, buildings or labels that requesters may ask for; empty for all
     - `without_approval`: those that are granted at once for a single meeting
     - `notice_hours`: the notice for a request that needs approval
     - `answer_days`: the time after which a pending request expires
     - `pending_max`: the limit on each requester's pending requests and future bookings without approval
+    - `published`: overrides the default, by which only a term for operators is hidden. Read `is_published` instead
+    - `longest_hours`: the longest meeting that requesters may ask for; 0 for no limit
+    - `days_ahead`: how many days from today their last meeting may be; 0 for no limit
     """
 
     open_to: str = FACULTIES
@@ -112,10 +125,14 @@ class TermRules(NamedTuple):
     notice_hours: int = 24
     answer_days: int = 7
     pending_max: int = 5
+    published: bool | None = None
+    longest_hours: int = 0
+    days_ahead: int = 0
 
     @property
     def is_published(self) -> bool:
-        return self.open_to != OPERATORS
+        """Whether lecturers, visitors and feeds see the term."""
+        return self.open_to != OPERATORS if self.published is None else self.published
 
     @property
     def is_being_prepared(self) -> bool:
@@ -123,7 +140,7 @@ class TermRules(NamedTuple):
 
     def to_json_fields(self) -> dict[str, Any]:
         lists = {"request_rooms": list(self.request_rooms), "without_approval": list(self.without_approval)}
-        return self._asdict() | lists | {"hours": hour_texts(self.hours)}
+        return self._asdict() | lists | {"hours": hour_texts(self.hours), "published": self.is_published}
 
     def is_open_to(self, role: str) -> bool:
         return ROLES.index(role) <= OPEN_TO.index(self.open_to)
@@ -136,6 +153,16 @@ class TermRules(NamedTuple):
 
     def needs_approval(self, room: Room, meeting_count: int, is_in_break: bool = False) -> bool:
         return is_in_break or meeting_count > 1 or not matches_any_name(room, self.without_approval)
+
+    def unmatched_names(self, catalog: Catalog) -> list[str]:
+        """Return the names in the rules that are no room, building or label of a catalog."""
+        known_names = names_of_rooms(catalog.current_rooms)
+        names = dict.fromkeys((*self.request_rooms, *self.without_approval))
+        return [name for name in names if normalize_name(name) not in known_names]
+
+    def with_room_list(self, old: Catalog, new: Catalog, new_ids: Mapping[str, str]) -> TermRules:
+        """Follow the rooms and buildings that a new room list renames."""
+        return self.with_renamed_rooms({**find_renamed_buildings(old, new, new_ids), **new_ids}, new)
 
     def with_renamed_rooms(self, new_ids: Mapping[str, str], catalog: Catalog) -> TermRules:
         """Replace the old ids of renamed rooms, except those that also name a building or label in `catalog`."""
@@ -219,15 +246,32 @@ def find_rule_violation(
     requirements = resolve_dates(requirements, calendar)
     meetings = requested_meetings(requirements, calendar)
     violation = check_new_meetings(rules, role, meetings, now)
-    if violation is not None or role != REQUESTER_ROLE or room is None:
+    if violation is not None or role != REQUESTER_ROLE:
+        return violation
+    occurrences = meetings.occurrences()
+    violation = _check_length_and_last_day(rules, occurrences, now)
+    if violation is not None or room is None:
         return violation
     if not rules.may_request(room):
         return RuleViolation(ROOM_NOT_REQUESTABLE, {"room": room.id})
-    occurrences = meetings.occurrences()
     is_short_notice = bool(occurrences) and minutes_until(occurrences[0], now) < 60 * rules.notice_hours
     is_in_break = breaks_need_approval and find_break(requirements, calendar) is not None
     if is_short_notice and rules.needs_approval(room, len(occurrences), is_in_break):
         return RuleViolation(NOTICE_TOO_SHORT, {"notice_hours": rules.notice_hours})
+    return None
+
+
+def _check_length_and_last_day(rules: TermRules, meetings: Iterable[Occurrence], now: Moment) -> RuleViolation | None:
+    last_day = now.day + timedelta(rules.days_ahead)
+    end, length = None, 0
+    for meeting in meetings:
+        # Adjacent meetings count as one, so that dividing a meeting does not evade the limit.
+        length = meeting.end - meeting.start + (length if end == (meeting.day, meeting.start) else 0)
+        end = meeting.day, meeting.end
+        if rules.longest_hours and length > 60 * rules.longest_hours:
+            return RuleViolation(MEETING_TOO_LONG, {"limit": rules.longest_hours})
+        if rules.days_ahead and meeting.day > last_day:
+            return RuleViolation(TOO_FAR_AHEAD, {"date": str(last_day)})
     return None
 
 

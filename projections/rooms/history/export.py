@@ -182,7 +182,9 @@ class EventExporter:
                 return {"term": term, "first": record.first, "last": record.last, "pauses": breaks}
             case events.TermRulesSet():
                 term = self._name_and_catalog_by_term[record.number][0]
-                return {"term": term, **TermRules(*record[1:]).to_json_fields()}
+                rules = TermRules(*record[1:])
+                # An event of version 1 has only the first fields.
+                return {"term": term, **dict(list(rules.to_json_fields().items())[: len(rules)])}
             case events.Corrected():
                 return self._correction_body(record)
             case events.TermClosed():

@@ -142,7 +142,7 @@ class RequestHistory(HistoryLookups):
             case events.TermRulesSet():
                 name, rules = self._term_names[record.number], TermRules(*record[1:])
                 self.rule_records.rules.setdefault(name, []).append((self.seq, rules))
-                return self._add_event_summary(entry, {"term": name, **rules._asdict()})
+                return self._add_event_summary(entry, {"term": name, **dict(zip(rules._fields, rules, strict=False))})
             case events.Corrected():
                 return self._add_event_summary(entry, self._apply_correction(record))
             case events.TermClosed():

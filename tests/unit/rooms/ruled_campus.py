@@ -63,6 +63,9 @@ class RuledCampus(Driver):
     def new_id(self):
         return f"command {next(self._ids)}"
 
+    def raise_level(self, level):
+        self.do(ChangeDirectory(self.new_id(), FormatLevelRaised(level), OPERATOR))
+
     def open_term(self, term):
         self.do(OpenTerm(self.new_id(), term, ROOMS, OPERATOR))
         self.do(SetTermDates(self.new_id(), term, OPERATOR, "2031-02-24", "2031-05-30"))

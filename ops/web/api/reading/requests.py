@@ -9,6 +9,7 @@ from typing import Annotated, Final, Literal, cast
 from msgspec import Meta, Struct, field
 
 from es.name_validation import ID_MAX
+from ops.services.room_requests import requested_break_name
 from ops.terminal.time_zone import today, utc_datetime
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import Call
@@ -73,6 +74,7 @@ class RequestRow(Struct, omit_defaults=True):
         Annotated[datetime, Meta(tz=True)] | None, Meta(description="When a pending request expires.")
     ] = None
     rejection: Annotated[str | None, Meta(description="Why a requester's request was rejected.")] = None
+    break_name: Annotated[str | None, Meta(description="The break in which a requester's request meets.")] = None
 
 
 class RequestPage(Struct):
@@ -145,6 +147,7 @@ def _request_row(history: RequestHistory, request: RequestLifecycle, *, with_det
         owner=booking.owner or None,
         deadline=utc_datetime(booking.deadline_us) if booking.is_pending_request else None,
         rejection=_rejection_text(booking),
+        break_name=requested_break_name(booking),
     )
 
 

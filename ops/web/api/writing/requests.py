@@ -15,7 +15,7 @@ from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.new_requests import apply_date_range, booked_times
-from ops.services.room_requests import build_room_request
+from ops.services.room_requests import build_room_request, requested_break_name
 from ops.services.server_requests import build_hold_request
 from ops.services.submit import ignored_requirements_warning
 from ops.services.term_dates import find_term_calendar
@@ -107,6 +107,7 @@ class RequestResult(msgspec.Struct):
         list[str] | None, Meta(description="Each booked meeting, such as `2026-10-14 10:00-12:00`.")
     ] = None
     owner: Annotated[str | None, Meta(description="The requester. Then `HELD` means pending approval.")] = None
+    break_name: Annotated[str | None, Meta(description="The break in which a requester's request meets.")] = None
 
 
 async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) -> RequestResult:
@@ -187,6 +188,9 @@ async def _ask_for_room(call: Call, faculty_id: int, request: ProgramRequest, ro
     )
     result = await _send_reserve(call, request, reserve, "asked for rooms")
     result.owner = call.person.owner
+    booking = find_owned_booking(call.api, faculty_id, request.transaction_id)
+    if booking is not None and booking.owner == result.owner:
+        result.break_name = requested_break_name(booking)
     return result
 
 

@@ -93,7 +93,8 @@ class BookingLimits(NamedTuple):
 
         Operators may book outside the opening hours, but only by typing the times.
         """
-        if not self._may_request(room):
+        days_ahead = self.rules.days_ahead if self.rules and self.is_for_requester else 0
+        if not self._may_request(room) or 0 < days_ahead < (day - self.now.date()).days:
             return [(0, DAY_MINUTES)]
         times, closed_since = [], 0
         for start, end in [*self.opening_times(day.weekday()), (DAY_MINUTES, DAY_MINUTES)]:

@@ -7,7 +7,7 @@ from datetime import datetime
 import pytest
 
 from ops.text.import_plans import first_day_in_words
-from projections.rooms.commands import Reserve, SetTermRules
+from projections.rooms.commands import CorrectPlacements, Reserve, SetTermRules
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.periods import Times
@@ -59,3 +59,19 @@ def test_an_import_ignores_a_requester_s_booking(registrar):
     assert registrar.driver.do(request._replace(attribution=EVA)).status == "ACCEPTED"
     preview = registrar.preview(ROWS, HEADER, since=TODAY, adopts=True)
     assert not preview.unlisted and not preview.changed_rows and preview.assigned_count == 3
+
+
+def test_a_coordinator_s_import_keeps_the_meetings_that_have_begun(registrar):
+    registrar.driver.do(ChangeDirectory("level 3", FormatLevelRaised(3), OPERATOR))
+    old_rows = "Ended,1,20,We 7-8,,\nRunning,1,20,We 8-12,,\nLater,1,20,We 10-11,,\n"
+    registrar.send(old_rows, HEADER, since=TODAY, by_faculty=True)
+    new_rows = old_rows.replace("We", "Fr")
+    for number, batch in enumerate(registrar.preview(new_rows, HEADER, since=TODAY, by_faculty=True).amendments):
+        correction = CorrectPlacements(f"batch {number}", TERM, "faculty:1", "new list", since=TODAY)
+        registrar.driver.do(correction._replace(amendments=tuple(batch)))
+    days = {}
+    for booking in registrar.history.bookings(TERM):
+        meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
+        days[booking.name.split()[0]] = [meeting.day.day for meeting in meetings[:2]]
+    assert days == {"Ended": [14, 16], "Running": [14, 16], "Later": [16, 23]}
+    assert not registrar.preview(new_rows, HEADER, since=TODAY, by_faculty=True).changed_rows

@@ -21,15 +21,36 @@ from ops.web.rooms.views.links import RULES_PATH, url_with_query
 from ops.web.rooms.views.localization import refusal_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from projections.rooms.domain.term_rules import OPERATORS
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.name_matching import find_similar_term
+from projections.rooms.domain.term_rules import OPERATORS, TermRules
 from projections.rooms.history.store import RequestHistory
 
 PATH: Final = "/periodos/nuevo"
 
 
+def find_source_term(history: RequestHistory) -> str:
+    """Return the term whose rooms and rules a new one is offered, or ""."""
+    return next((term.name for term in reversed(history.terms.values()) if not term.catalog.is_sample), "")
+
+
+async def copy_rules(request: Request, sender: CommandSender, rules: TermRules, term: str, catalog: Catalog) -> bool:
+    """Give a new term these rules, without the names that its rooms lack. Return whether that succeeded."""
+    unmatched_names = rules.unmatched_names(catalog)
+    rules = rules._replace(
+        open_to=OPERATORS,  # nobody else should take rooms before the timetable has them
+        published=None,
+        request_rooms=tuple(name for name in rules.request_rooms if name not in unmatched_names),
+        without_approval=tuple(name for name in rules.without_approval if name not in unmatched_names),
+    )
+    command = RulesRequest(str(uuid4()), term, **rules._asdict())
+    reply = await PageAction(request, "set term rules", term=term).send(sender, command)
+    return reply is not None and not isinstance(reply, Res)
+
+
 def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[PageRoute]:
     def render_form(request: Request, name: str = "", error: str = "", *, copies_rules: bool = True) -> Response:
-        source = next((term for term in reversed(history.terms.values()) if not term.catalog.is_sample), None)
+        source = history.terms.get(find_source_term(history))
         return render_template(
             request,
             "rooms/new_term.html",
@@ -50,10 +71,12 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Pag
         show_error = partial(render_form, request, name, copies_rules="reglas" in form)
         if find_name_error(name):
             return show_error(translate("new_term.bad_name"))
-        if name in history.terms:
-            return show_error(translate("new_term.exists", term=name))
+        if existing_term := find_similar_term(name, history.terms):
+            return show_error(translate("new_term.exists", term=existing_term))
         query = {"periodo": name}
         if source not in history.terms:
+            if "reglas" not in form and history.rules(find_source_term(history)):
+                query["sin_reglas"] = "1"
             return RedirectResponse(url_with_query("/periodos", query) + "#import-rooms", 303)
 
         rooms = tuple(history.terms[source].catalog.current_rooms)
@@ -62,12 +85,9 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Pag
         if reply is None or isinstance(reply, Res):
             return show_error(translate("terms.unknown") if reply is None else refusal_in_words(reply, translate))
 
-        if "reglas" in form and (rules := history.rules(source)):
-            # Nobody else should take rooms before the timetable has them.
-            copy = RulesRequest(str(uuid4()), name, **rules._replace(open_to=OPERATORS)._asdict())
-            reply = await PageAction(request, "set term rules", term=name).send(sender, copy)
-            if reply is None or isinstance(reply, Res):  # the form for rules proposes the same ones
-                return RedirectResponse(url_with_query(RULES_PATH, query), 303)
+        rules = history.rules(source) if "reglas" in form else None
+        if rules and not await copy_rules(request, sender, rules, name, history.terms[source].catalog):
+            return RedirectResponse(url_with_query(RULES_PATH, query), 303)  # that form proposes the same rules
         return RedirectResponse(url_with_query(term_dates.PATH, query), 303)
 
     return [

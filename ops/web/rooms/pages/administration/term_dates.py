@@ -14,6 +14,7 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
 from nodes.rooms.wire.schema import DatesRequest, Res
+from ops.services.term_warnings import term_warnings
 from ops.text.dates import date_range_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.refusals import translate_refusal
@@ -68,6 +69,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
             effects=effects,
+            warnings=list(term_warnings(follower.history, term, translate)),
             steps=first_steps(current_user(request), follower.history, map_builder, term),
             action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )

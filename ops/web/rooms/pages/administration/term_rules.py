@@ -15,6 +15,7 @@ from nodes.imports.tables.cells import split_labels
 from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import Res
 from ops.services.term_rules import format_opening_hours, parse_opening_hours
+from ops.services.term_warnings import term_warnings
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
@@ -30,7 +31,9 @@ from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.term_rules import (
     ANSWER_DAYS,
+    DAYS_AHEAD,
     EVERYONE,
+    LONGEST_HOURS,
     NOTICE_HOURS,
     OPEN_TO,
     OPERATORS,
@@ -42,6 +45,8 @@ from projections.rooms.history.store import RequestHistory
 
 # The form's fields have the names of the fields of TermRules.
 _NUMBERS: Final = {"notice_hours": NOTICE_HOURS, "answer_days": ANSWER_DAYS, "pending_max": PENDING_MAX}
+_LIMITS: Final = {"longest_hours": LONGEST_HOURS, "days_ahead": DAYS_AHEAD}
+_PUBLICATION: Final = {"default": None, "yes": True, "no": False}
 _ROOM_LISTS: Final = ("request_rooms", "without_approval")
 
 
@@ -58,7 +63,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             errors=errors,
             has_rules=history.rules(term) is not None,
             audiences=OPEN_TO,
-            numbers=_NUMBERS,
+            numbers=_NUMBERS | _LIMITS,
+            optional=_LIMITS,
+            publication_choices=_PUBLICATION,
+            is_published=history.is_published(term),
+            warnings=list(term_warnings(history, term, translations_for(request))),
             room_lists=_ROOM_LISTS,
         )
 
@@ -96,6 +105,8 @@ def _propose_rules(history: RequestHistory, term: str) -> TermRules:
 def _form_values(rules: TermRules, translate: Translations) -> dict[str, str]:
     values = {name: str(getattr(rules, name)) for name in ("open_to", *_NUMBERS)}
     values |= {name: ", ".join(getattr(rules, name)) for name in _ROOM_LISTS}
+    values |= {name: str(getattr(rules, name) or "") for name in _LIMITS}
+    values["published"] = "default"
     values["hours"] = format_opening_hours(rules.hours, translate.table("short_days"))
     values["lock_past"] = "1" if rules.lock_past else ""
     return values
@@ -109,12 +120,17 @@ def _parse_form(
         raise HTTPException(400)
     fields: dict[str, Any] = {"open_to": values["open_to"], "lock_past": bool(values["lock_past"])}
     errors = {}
+    fields["published"] = _PUBLICATION.get(values["published"])
+    if fields["published"] is False and values["open_to"] == EVERYONE:
+        errors["form"] = translate("term_rules.cannot_hide")
     try:
         fields["hours"] = parse_opening_hours(values["hours"])
     except ValueError:
         errors["hours"] = translate("term_rules.bad_hours")
-    for name, allowed in _NUMBERS.items():
-        if values[name] in map(str, allowed):
+    for name, allowed in (_NUMBERS | _LIMITS).items():
+        if name in _LIMITS and not values[name]:
+            fields[name] = 0
+        elif values[name] in map(str, allowed):
             fields[name] = int(values[name])
         else:
             errors[name] = translate("term_rules.bad_number", least=allowed[0], most=allowed[-1])

@@ -18,6 +18,7 @@ from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
+from ops.services.term_warnings import term_warnings
 from ops.text.dates import date_range_in_words
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
@@ -29,9 +30,10 @@ from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
+from ops.web.rooms.pages.administration.new_term import copy_rules, find_source_term
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
-from ops.web.rooms.views.links import day_url
+from ops.web.rooms.views.links import RULES_PATH, day_url, url_with_query
 from ops.web.rooms.views.localization import (
     import_error_in_words,
     redirect_with_refusal,
@@ -92,12 +94,16 @@ def build_routes(
         person, files = current_user(request), await downloadable_files(request, store)
         context["imports"] = import_rows_by_term(follower.history, files, person, translations_for(request))
         context["may_import"] = person is not None and may_request_rooms(person)
+        warnings: list[str] = []
+        for name in follower.history.terms:
+            warnings += term_warnings(follower.history, name, translations_for(request))
         term_rows = [_term_row(name, follower, map_builder) for name in reversed(map_builder.terms())]
         return render_template(
             request,
             "rooms/terms.html",
             status,
             terms=term_rows,
+            warnings=warnings,
             date_range=partial(date_range_in_words, translate=translations_for(request)),
             usual=map_builder.default_term,
             rules_of=follower.history.rules,
@@ -130,7 +136,7 @@ def build_routes(
         upload = CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.store_for_review(file, room_import))
         row_count = len(room_import.rooms) + len(room_import.problems)
         key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
-        return RedirectResponse(f"{PATH}/lista/{key}", 303)
+        return RedirectResponse(f"{PATH}/lista/{key}{'?sin_reglas=1' if 'sin_reglas' in form else ''}", 303)
 
     async def preview_room_list(request: Request) -> Response:
         upload, translate = uploads.get(request.path_params["key"]), translations_for(request)
@@ -140,9 +146,16 @@ def build_routes(
         old_rooms = history.terms[upload.term].catalog.current_rooms if upload.term in history.terms else ()
         effects = None if room_import.catalog is None else preview_catalog(history, upload.term, room_import.catalog)
         losing = () if room_import.catalog is None else requests_losing_rooms(history, upload.term, room_import.catalog)
+        source = "" if upload.term in history.terms else find_source_term(history)
+        rules, catalog = history.rules(source or upload.term), room_import.catalog
+        if rules and catalog and effects:
+            new_ids = {**effects.renamed, **effects.questions}
+            rules = rules.with_room_list(history.terms[upload.term].catalog, catalog, new_ids)
         return render_template(
             request,
             "rooms/room_list.html",
+            rules_source=source if rules else "",
+            unmatched_names=rules.unmatched_names(catalog) if rules and catalog else (),
             upload=upload,
             columns=translate_column_mapping(room_import.columns, translate),
             buildings=_building_rows(room_import.rooms),
@@ -174,6 +187,9 @@ def build_routes(
         answer = await PageAction(request, "gave a term its rooms", term=command.term).send(sender, command)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(request.url.path, answer, translations_for(request))
+        rules = None if follower.history.rules(upload.term) else follower.history.rules(str(form.get("reglas", "")))
+        if rules and not await copy_rules(request, sender, rules, upload.term, upload.room_import.catalog):
+            return RedirectResponse(url_with_query(RULES_PATH, {"periodo": upload.term}), 303)
         return RedirectResponse(day_url(upload.term, None), 303)
 
     async def show_close_term_form(request: Request) -> Response:
