@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from projections.rooms.directory.grants import PERSON
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
+from projections.rooms.queries.personal_bookings import personal_bookings
 from projections.rooms.queries.timetable import program_names
 
 ROOM: Final = "room"
@@ -106,8 +108,19 @@ def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building:
 
 
 def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
-    """Return the sections of a room, building or program in all terms that feeds show."""
+    """Return the sections of a room, building, program or person in all terms that feeds show."""
+    if kind == PERSON:
+        return _select_personal_sections(history, name)
     return tuple(select_sections(history, term, **{kind: name}) for term in terms_shown_in_feeds(history))
+
+
+def _select_personal_sections(history: RequestHistory, account: str) -> tuple[TermSections, ...]:
+    bookings = list(filter(_has_meetings, personal_bookings(history, account)))
+    terms = []
+    for term in terms_shown_in_feeds(history):
+        sections = tuple(_build_calendar_section(booking) for booking in bookings if booking.term.name == term)
+        terms.append(TermSections(history.terms[term].calendar_at(history.seq), sections))
+    return tuple(terms)
 
 
 def terms_shown_in_feeds(history: RequestHistory) -> list[str]:
@@ -139,7 +152,11 @@ def _bookings_with_meetings(
 ) -> list[Booking]:
     """Return the confirmed requests with meetings that have or once had a room at one of these catalog positions."""
     bookings = history.bookings_in_rooms(term, positions, term.last_seq)
-    return [booking for booking in bookings if booking.state == CONFIRMED or booking.past_placements]
+    return list(filter(_has_meetings, bookings))
+
+
+def _has_meetings(booking: Booking) -> bool:
+    return booking.state == CONFIRMED or bool(booking.past_placements)
 
 
 def _program_names(booking: Booking) -> set[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig
@@ -22,7 +23,7 @@ from ops.web.live.log_verification import LogVerifier
 from ops.web.live.overviews import publish_hourly_ticks
 from ops.web.rooms.pages import today, tour
 from ops.web.rooms.pages.administration import access, log, new_term, system_status, term_dates, term_rules, terms
-from ops.web.rooms.pages.approvals import answers, my_requests, requester_schedule
+from ops.web.rooms.pages.approvals import answers, requester_schedule
 from ops.web.rooms.pages.bookings import (
     booking,
     dismissal,
@@ -34,6 +35,7 @@ from ops.web.rooms.pages.bookings import (
     request_page,
     requests,
 )
+from ops.web.rooms.pages.lecturers import my_week, own_booking
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
@@ -79,7 +81,8 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *new_request.build_routes(config, follower, map_builder, commands),
             *booking.build_routes(config, follower, map_builder, commands),
             *requester_schedule.build_routes(config, follower.history, map_builder),
-            *my_requests.build_routes(follower, commands),
+            *my_week.build_routes(follower.history),
+            *own_booking.build_routes(follower, commands),
             *request_page.build_routes(follower, map_builder),
             *offers.build_routes(follower, commands),
             *meeting_changes.build_routes(follower, map_builder, previews),
@@ -103,6 +106,9 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         ],
         navigation=[
             NavigationEntry(today.PATH, "today.title"),
+            NavigationEntry(
+                my_week.PATH, "my_week.title", is_visible_to=partial(my_week.has_bookings, follower.history)
+            ),
             NavigationEntry("/aulas", "layout.calendar"),
             NavigationEntry("/solicitudes", "request.title", other_paths=(MEETING_PATH,)),
             NavigationEntry(terms.PATH, "terms.title", other_paths=(imports.PATH, "/importaciones")),
@@ -114,9 +120,9 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             ),
         ],
         requester_navigation=[
+            NavigationEntry(my_week.PATH, "my_week.title", other_paths=("/solicitudes", MEETING_PATH)),
             NavigationEntry("/aulas", "layout.calendar"),
             NavigationEntry(BOOKING_PATH, "my_requests.ask"),
-            NavigationEntry("/solicitudes", "my_requests.title"),
         ],
         lifespan=lifespan,
         freshness=lambda: _follower_freshness(follower),

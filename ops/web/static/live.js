@@ -138,7 +138,7 @@ function replace(fresh) {
 export function replaceContent(region, next) {
   const focused = region.contains(document.activeElement) ? document.activeElement.id : "";
   const unfolded = [...region.querySelectorAll("details[id][open]")].map((section) => section.id);
-  const kept = [...region.querySelectorAll("input[id][data-keep]")];
+  const kept = [...region.querySelectorAll("[id][data-keep]")];
   region.replaceChildren(...next.childNodes);
   for (const field of kept) document.getElementById(field.id)?.replaceWith(field);
   for (const id of unfolded) document.getElementById(id)?.setAttribute("open", "");

@@ -12,6 +12,7 @@ from ops.cluster.grants.model import AccessGrant
 from ops.services.calendars.calendar_sections import TermSections, select_feed_sections
 from ops.terminal.time_zone import zone_name
 from ops.web.forked_workers import ForkedWorkerPool
+from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.store import RequestHistory
 
 MEDIA_TYPE: Final = "text/calendar"
@@ -53,7 +54,8 @@ class FeedCache:
         from ops.services.calendars.calendar_files import render_feed_calendar
 
         terms = select_feed_sections(self._history, feed.subject, feed.name)
-        return _entity_tag(terms, feed.name), render_feed_calendar(terms, feed.name)
+        title = "Aulario" if feed.subject == PERSON else feed.name  # no feed reveals an account
+        return _entity_tag(terms, feed.name), render_feed_calendar(terms, title)
 
 
 def preload_calendar_library() -> None:

@@ -3,7 +3,7 @@
 import { fetched } from "/static/live.js";
 
 const DELAY_MS = 250;
-const WITHOUT_EFFECT = ["titulo", "contacto", "aula"];
+const WITHOUT_EFFECT = ["titulo", "contacto", "nota", "aula"];
 
 const form = document.getElementById("booking");
 const { desde: start, hasta: end } = form.elements;

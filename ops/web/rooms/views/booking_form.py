@@ -18,7 +18,13 @@ from ops.text.meeting_times import join_with_and, time_range_in_words
 from ops.text.refusals import violation_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.views.booking_limits import BookingLimits
-from ops.web.rooms.views.date_fields import DAY_MINUTES, InvalidField, parse_date_in_term, parse_time_range
+from ops.web.rooms.views.date_fields import (
+    DAY_MINUTES,
+    InvalidField,
+    describe_breaks,
+    parse_date_in_term,
+    parse_time_range,
+)
 from ops.web.rooms.views.links import format_time_input
 from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
 from projections.rooms.commands import Reserve
@@ -35,7 +41,7 @@ from projections.rooms.queries.availability import Availability
 
 FIELDS: Final = (
     "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
-    "periodo", "id",
+    "nota", "periodo", "id",
 )  # fmt: skip
 
 WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
@@ -53,6 +59,7 @@ class BookingForm:
     - `errors`: a message for each invalid field, under `aula` if the chosen room cannot be booked, and under
       `reglas` if the booking breaks a rule of the term
     - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
+    - `excluded_rooms`: the suitable free rooms that a rule of the term removes from `free_rooms`
     """
 
     def __init__(
@@ -71,7 +78,9 @@ class BookingForm:
         self.room = self._chosen_room()
         self.meetings: Sequence[Occurrence] = ()
         self.free_rooms: Sequence[Room] = ()
+        self.excluded_rooms: Sequence[Room] = ()
         self._requirements = Requirements()
+        self._is_in_break = False
         self._days_skipped_for_breaks: list[date] = []
         self._validate_text_fields()
         try:
@@ -84,7 +93,11 @@ class BookingForm:
         hours = resolve_dates(self._requirements, self.calendar).times
         times = requested_times(self.calendar, hours)
         self.meetings = self.calendar.occurrences(times)
-        self.free_rooms = limits.allowed_rooms(self._rooms_free_during(times), self._requirements, self.calendar)
+        self._is_in_break = limits.find_break(self._requirements, self.calendar) is not None
+        candidates = self._rooms_free_during(times)
+        self.free_rooms = limits.allowed_rooms(candidates, self._requirements, self.calendar)
+        allowed = set(self.free_rooms)
+        self.excluded_rooms = [room for room in candidates if room not in allowed]
         if violation := limits.find_violation(self._requirements, self.calendar, self.room):
             self.errors["reglas"] = violation_in_words(*violation, translate)
         elif self.room is not None and self.room not in self.free_rooms:
@@ -113,7 +126,33 @@ class BookingForm:
         """Return a requester's request for the chosen room. The form must have no errors."""
         assert self.room is not None
         title, transaction_id = clean_text(self._form_values["titulo"]), self._form_values["id"]
-        return build_room_request(config, self._faculty_id, term, self.room, title, self._requirements, transaction_id)
+        note = clean_text(self._form_values["nota"])
+        requirements = self._requirements._replace(details=(("note", note),) if note else ())
+        return build_room_request(config, self._faculty_id, term, self.room, title, requirements, transaction_id)
+
+    def room_ids_without_approval(self) -> set[str]:
+        """Return the free rooms that a requester gets at once."""
+        if not self.limits.is_for_requester:
+            return set()
+        return {room.id for room in self.free_rooms if not self.needs_approval(room)}
+
+    def needs_approval(self, room: Room) -> bool:
+        return self.limits.needs_approval(room, len(self.meetings), self._is_in_break)
+
+    def why_rooms_are_excluded(self) -> str:
+        """Name the rule that removes free rooms from the list, or return ""."""
+        rules, translate = self.limits.rules, self._translate
+        if rules is None or not self.excluded_rooms:
+            return ""
+        rooms = [room for room in self.excluded_rooms if rules.may_request(room)]
+        if rooms and (violation := self.limits.find_violation(self._requirements, self.calendar, rooms[0])):
+            rule = violation_in_words(*violation, translate)
+        elif self.free_rooms:
+            return ""  # rooms that are never open to requests matter only if no other room is left
+        else:
+            rule = translate("ask_room.not_requestable")
+        excluded = translate("ask_room.excluded", count=len(rooms or self.excluded_rooms))
+        return f"{excluded} {rule} {translate('ask_room.ask_coordinator')}"
 
     def when_in_words(self) -> str:
         if len(self.meetings) == 1:
@@ -129,9 +168,7 @@ class BookingForm:
         first_day = self.meetings[0].day
         if first_day < today():
             notes.append(translate("book.past", day=date_in_words(first_day, translate)))
-        if term_break := self.calendar.break_on(first_day):
-            notes.append(translate("book.in_break", day=date_in_words(first_day, translate), name=term_break.name))
-        return notes
+        return notes + describe_breaks(self.meetings, self.calendar, translate)
 
     def skipped_dates(self) -> str:
         """List the dates that a repetition leaves out because they are in a break."""
@@ -189,6 +226,10 @@ class BookingForm:
             validate_details([("title", title), ("contact", contact)])
         except ValueError:
             self.errors["contacto"] = self._translate("book.wrong.contact")
+        try:
+            validate_details([("note", self._form_values["nota"])])
+        except ValueError:
+            self.errors["nota"] = self._translate("book.wrong.note")
 
     def _read_attendee_count(self) -> int:
         text = self._form_values["personas"] or "0"
@@ -241,6 +282,7 @@ def form_values_of(booking: Booking) -> dict[str, str]:
         "aula": booking.term.catalog.ids[booking.placements[0].room],
         "personas": str(requirements.seats or ""),
         "necesita": ", ".join(requirements.needs),
+        "nota": dict(requirements.details).get("note", ""),
     }
     meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
     if calendar is None or not meetings:

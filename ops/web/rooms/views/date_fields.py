@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from datetime import date
 from typing import Final
 
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date
 
 DAY_MINUTES: Final = 24 * 60
 _TIME: Final = re.compile(r"([01]?\d|2[0-4]):([0-5]\d)(?::00)?", re.ASCII)
@@ -59,3 +60,15 @@ def parse_time_range(start_text: str, end_text: str, translate: Translations) ->
     if end <= start:
         raise InvalidField("hasta", translate("book.wrong.reversed"))
     return start, end
+
+
+def describe_breaks(
+    meetings: Iterable[Occurrence], calendar: TermCalendar | None, translate: Translations
+) -> list[str]:
+    """Return a sentence for each break that has one of the meetings."""
+    sentences = {}
+    for meeting in meetings:
+        if calendar and (term_break := calendar.break_on(meeting.day)) and term_break not in sentences:
+            day = date_in_words(meeting.day, translate)
+            sentences[term_break] = translate("book.in_break", day=day, name=term_break.name)
+    return list(sentences.values())

@@ -1,4 +1,4 @@
-"""Describe a booking to its owner. The texts name no other person, and leave out the booking's details."""
+"""Describe a booking to its owner or instructor. The texts name no other person, and leave out its details."""
 
 from __future__ import annotations
 
@@ -10,18 +10,20 @@ from ops.text.effects import meeting_changes_in_words, move_in_words
 from ops.text.placements import append_date_limits
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
+from ops.web.rooms.views.date_fields import describe_breaks
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.term_rules import DECLINED, OWNER_REMOVED, REQUESTER_ROLE, WITHDRAWN
+from projections.rooms.domain.term_rules import DECLINED, OWNER_REMOVED, REQUESTER_ROLE, WITHDRAWN, owner_of
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 
 
 class RequestSummary(NamedTuple):
-    """A requester's booking in one line of text: its rooms, meetings and faculty."""
+    """A requester's booking in one line of text: its rooms, its meetings, and the breaks that they are in."""
 
     booking: Booking
     rooms: str
     when: str
+    breaks: Sequence[str]
 
 
 class TimelineEntry(NamedTuple):
@@ -34,7 +36,9 @@ def summarize_request(booking: Booking, translate: Translations) -> RequestSumma
     positions = dict.fromkeys(placement.room for placement in booking.placements)
     rooms = ", ".join(booking.term.catalog_at(booking.seq).ids[position] for position in positions)
     hours = booking.hours or booking.at(0).hours
-    return RequestSummary(booking, rooms, meetings_in_words(booking.dated_times(Times.of(hours)), translate))
+    times = booking.dated_times(Times.of(hours))
+    breaks = describe_breaks(times.occurrences(), booking.calendar, translate)
+    return RequestSummary(booking, rooms, meetings_in_words(times, translate), breaks)
 
 
 def state_key(booking: Booking) -> str:
@@ -43,15 +47,25 @@ def state_key(booking: Booking) -> str:
     return WITHDRAWN if is_withdrawn else booking.reported_state
 
 
-def timeline_entries(history: RequestHistory, booking: Booking, translate: Translations) -> Sequence[TimelineEntry]:
-    """Return what happened to a booking, oldest first."""
-    return [
-        TimelineEntry(step.ts_us, _step_in_words(step, translate), reason_for_owner(history, step, translate))
-        for step in booking.timeline()
-    ]
+def timeline_entries(
+    history: RequestHistory, booking: Booking, account: str, translate: Translations
+) -> Sequence[TimelineEntry]:
+    """Return what happened to a booking, oldest first, for the person with this account."""
+    entries = []
+    for step in booking.timeline():
+        if booking.owner == account or step.seq > booking.answered_seq > 0:
+            # An instructor does not see the drafts of a term that was being prepared.
+            if booking.owner or history.is_published(booking.term.name, step.seq):
+                text = _step_in_words(step, account, translate)
+                entries.append(TimelineEntry(step.ts_us, text, reason_for_owner(history, step, translate)))
+        elif step.seq == booking.answered_seq:
+            key = "booked" if booking.confirmed_seq else "not_booked"
+            entries.append(TimelineEntry(step.ts_us, translate(f"my_requests.steps.{key}")))
+    return entries
 
 
-def _step_in_words(step: BookingStep, translate: Translations) -> str:
+def _step_in_words(step: BookingStep, account: str, translate: Translations) -> str:
+    is_own_change = owner_of(step.person or "") == account
     booking = step.after
     match step.kind:
         case "Reserved":
@@ -60,14 +74,14 @@ def _step_in_words(step: BookingStep, translate: Translations) -> str:
             return translate("my_requests.steps.granted")
         case "Rejected" if booking.rejection is not None:
             return translate(f"my_requests.rejections.{booking.rejection.cause}")
-        case "Released" if step.role == REQUESTER_ROLE:
+        case "Released" if is_own_change:
             return translate("my_requests.steps.cancelled")
         case "Corrected":
-            return _correction_in_words(step, translate)
+            return _correction_in_words(step, is_own_change, translate)
     return translate.table("my_requests.steps").get(step.kind) or translate("my_requests.steps.Corrected")
 
 
-def _correction_in_words(step: BookingStep, translate: Translations) -> str:
+def _correction_in_words(step: BookingStep, is_own_change: bool, translate: Translations) -> str:
     effect = step.effect()
     phrases = list(meeting_changes_in_words(effect, translate))
     phrases += [move_in_words(move, translate) for move in effect.moved if move.to]
@@ -75,7 +89,7 @@ def _correction_in_words(step: BookingStep, translate: Translations) -> str:
         phrases.append(append_date_limits(translate("effects.no_room"), effect.unplaced, translate))
     if not phrases:
         return translate("my_requests.steps.Corrected")
-    key = "changed_by_you" if step.role == REQUESTER_ROLE else "changed"
+    key = "changed_by_you" if is_own_change else "changed"
     return translate(f"my_requests.steps.{key}", changes="; ".join(phrases))
 
 

@@ -275,6 +275,8 @@ class BlockBuilder:
         return f"{self.translate.table('short_days')[DAYS[day.weekday()]]} {day.day}, {time}"
 
     def _meeting_url(self, meeting: ScheduledMeeting) -> str:
+        if self.audience.owner in meeting.requirements.accounts:
+            return meeting_url(meeting.request, meeting.day, meeting.start)
         if self.audience.is_public and meeting.owner:  # it belongs to no course that has a week of its own
             return request_url(meeting.request) if self.audience.owns(meeting) else ""
         if self.audience.is_public:

@@ -13,10 +13,9 @@ from starlette.responses import Response
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
 from ops.text.actors import actor_in_words
-from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
-from ops.text.meeting_times import hours_in_words, prevent_line_breaks
+from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
-from ops.text.requests import named_rooms, release_reason_in_words, result_reason_in_words
+from ops.text.requests import release_reason_in_words, result_reason_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.shortfalls import blocked_room_rows
 from ops.text.timeline import describe_lifecycle_steps, step_sentences
@@ -29,18 +28,15 @@ from ops.web.rooms.pages.approvals.answers import other_rooms_for
 from ops.web.rooms.pages.bookings.requests import PATH, request_list_row
 from ops.web.rooms.views.booking_advice import (
     build_remedy_offers,
-    describe_room_problems,
     first_day_for_remedies,
     placement_context,
     prefilled_form_url,
 )
-from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with_query
-from ops.web.rooms.views.request_meetings import meeting_rows, room_rows, rooms_by_building
+from ops.web.rooms.views.booking_page import booking_page_context
+from ops.web.rooms.views.links import MEETING_PATH, request_url, undo_url
+from ops.web.rooms.views.request_meetings import room_rows, rooms_by_building
 from ops.web.rooms.views.selected_meeting import (
-    SelectedMeeting,
-    has_ended,
     require_lifecycle_from_url,
-    selected_meeting,
 )
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
@@ -90,8 +86,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             translations_for(request),
         )
         number, requirements = lifecycle.number, lifecycle.requirements
-        selected = selected_meeting(request, follower, lifecycle)
-        named_meeting = selected if request.url.path == MEETING_PATH else None
+        context = booking_page_context(request, follower, lifecycle)
+        named_meeting = context["selected"] if request.url.path == MEETING_PATH else None
         schedule, upcoming_schedule = schedule_of(history, number), schedule_of(history, number, today=today())
         entries, is_changeable = (
             booking_history_entries(history, lifecycle, translate),
@@ -103,17 +99,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return render_template(
             request,
             "rooms/request.html",
-            lifecycle=lifecycle,
-            requirements=requirements,
-            headline=_request_headline(lifecycle, upcoming_schedule, named_meeting, translate),
+            **context,
             when=hours_in_words(restrict_to_weeks(requirements.hours, requirements.weeks), translate),
-            meets=meetings_in_words(upcoming_schedule.when, translate),
-            lacks_room=upcoming_schedule.unplaced is not None,
-            problems=list(
-                describe_room_problems(lifecycle, upcoming_schedule, history.terms[lifecycle.term].catalog, translate)
-            ),
-            selected=selected,
-            **(_meeting_context(selected, "sesiones" in request.query_params, translate) if selected else {}),
             **_room_context(history, lifecycle, schedule, translate),
             **explanation_context(request, lifecycle, upcoming_schedule),
             **placement_context(history, lifecycle, person),
@@ -125,7 +112,6 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             may_change=is_changeable,
             may_dismiss=may_dismiss(person, history, lifecycle),
             left_s=None if booking.owner else _seconds_left_to_answer(request, lifecycle),
-            booking=booking,
             may_answer=may_answer,
             other_rooms=other_rooms_for(booking, map_builder.availability(lifecycle.term)) if may_answer else (),
         )
@@ -184,34 +170,6 @@ def _seconds_left_to_answer(request: Request, lifecycle: RequestLifecycle) -> in
     return max(0, (lifecycle.deadline_us or 0) - time.time_ns() // 1_000) // 1_000_000
 
 
-def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
-    """Return the template values for the selected meeting and the list of meetings."""
-    lifecycle, editor, day = selected.lifecycle, selected.editor, selected.day
-    moved, cancelled = editor.moved_meetings, editor.cancelled_meetings
-    moved_to = next((actual for actual, original in moved.items() if selected.matches(original)), None)
-    former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, cancelled), None)
-    shown_meeting, is_open = (
-        selected.meeting or former_meeting,
-        lifecycle.result == CONFIRMED or lifecycle.is_restorable,
-    )
-    week = {"periodo": lifecycle.term, "fecha": str(day), "aula": selected.room_id}
-    return {
-        "meeting_text": prevent_line_breaks(meeting_in_words(shown_meeting, translate)) if shown_meeting else "",
-        "date": date_in_words(day, translate, weekday=True),
-        "former_meeting": former_meeting,
-        "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(lifecycle.number, *moved_to[:2])),
-        "may_restore": is_open and bool(editor.base_command.actor),
-        "people": editor.booking.requirements.seats_on(day),
-        "is_past": shown_meeting is not None and has_ended(shown_meeting),
-        "has_later": bool(editor.meetings) and editor.meetings[-1] != selected.meeting,
-        "meetings": meeting_rows(selected, translate, shows_all=shows_all) if lifecycle.hours else [],
-        "meeting_count": len(editor.meetings),
-        "listed_count": len(editor.meetings) + len(cancelled),
-        "day_url": day_url(lifecycle.term, day),
-        "week_url": url_with_query("/aulas/semana", week),
-    }
-
-
 def _room_context(
     history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations
 ) -> dict[str, Any]:
@@ -223,27 +181,6 @@ def _room_context(
     else:
         return {"rooms": (), "buildings": list(rooms_by_building(history.terms[lifecycle.term].catalog, lifecycle))}
     return {"rooms": room_rows(placements, lifecycle.term, today(), translate), "buildings": ()}
-
-
-def _request_headline(
-    lifecycle: RequestLifecycle, schedule: Schedule, selected: SelectedMeeting | None, translate: Translations
-) -> str:
-    values = {"program": " / ".join(lifecycle.names), "count": len(lifecycle.rooms)}
-    if selected is not None and selected.rooms and lifecycle.result == CONFIRMED:
-        room_ids = [room.id for room in selected.rooms]
-        rooms = named_rooms(room_ids, translate)
-        return translate("request.named_headlines.confirmed", rooms=rooms or abbreviate_room_ids(room_ids), **values)
-    if lifecycle.requirements.is_cancelled:
-        return translate("meeting.cancelled_headline", **values)
-    lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
-    if lost_its_rooms or (lifecycle.result == DENIED and lifecycle.asked_classrooms + lifecycle.asked_labs == 1):
-        return translate("placements.headline_no_room", **values)
-    rooms = named_rooms(lifecycle.rooms, translate)
-    if rooms and lifecycle.result in translate.table("request.named_headlines"):
-        return translate(f"request.named_headlines.{lifecycle.result}", rooms=rooms, **values)
-    if lifecycle.result == CONFIRMED and schedule.is_split:
-        return translate("request.named_headlines.confirmed", rooms=abbreviate_room_ids(lifecycle.rooms), **values)
-    return translate(f"request.headlines.{lifecycle.result}", **values)
 
 
 def _sequence_diagram_arrows(lifecycle: RequestLifecycle, translate: Translations) -> Iterator[SequenceArrow]:

@@ -1,43 +1,53 @@
-"""/solicitudes for requesters: list their own bookings, withdraw a request, and cancel future meetings."""
+"""Internal: a booking's page for its owner or instructor, who can withdraw a request and cancel future meetings."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
-from typing import Any, Final
+from typing import Final
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
+from es.name_validation import clean_text
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.services.booking_editor import BookingEditor, build_release_command
 from ops.services.correction_scope import CorrectionScope
 from ops.services.server_requests import command_to_request
-from ops.text.dates import meeting_in_words
+from ops.terminal.time_zone import now
 from ops.web.actions.commands import CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
 from ops.web.rooms.views.booking_form import form_values_of
-from ops.web.rooms.views.links import BOOKING_PATH, request_url, url_with_query
+from ops.web.rooms.views.booking_limits import BookingLimits
+from ops.web.rooms.views.booking_page import booking_page_context
+from ops.web.rooms.views.links import (
+    BOOKING_PATH,
+    MEETING_PATH,
+    format_time_input,
+    meeting_url,
+    request_url,
+    url_with_query,
+)
 from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.own_bookings import state_key, summarize_request, timeline_entries
-from ops.web.rooms.views.paging import select_page
-from ops.web.rooms.views.selected_meeting import has_ended
+from ops.web.rooms.views.own_bookings import state_key, timeline_entries
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
-from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED, Answer, CorrectPlacements, Release
+from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED, Answer, CorrectPlacements
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.store import CONFIRMED, EXPIRED, REJECTED
+from projections.rooms.queries.personal_bookings import personal_bookings
 
-PAGE_ROWS: Final = 20
 ALL_MEETINGS: Final = "todas"
 """The value of the field `sesion` that cancels every future meeting."""
 
@@ -47,29 +57,36 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
 
     def require_own_booking(request: Request) -> Booking:
         """Return the booking in the URL. Someone else's gets the same 404 as one that does not exist."""
-        number = request.path_params["number"]
-        for booking in history.bookings_of_owner(signed_in_user(request).owner):
+        number = require_lifecycle_from_url(request, follower).number
+        for booking in personal_bookings(history, signed_in_user(request).owner):
             if booking.number == number:
                 return booking
         raise HTTPException(404, translations_for(request)("request.none_such", number=str(number)))
 
-    async def list_bookings(request: Request) -> Response:
-        bookings = history.bookings_of_owner(signed_in_user(request).owner)
-        bookings.sort(key=lambda booking: (not booking.is_pending_request, -booking.number))
-        page = select_page(bookings, request.query_params.get("pagina", ""), PAGE_ROWS)
-        return render_template(request, "rooms/my_requests.html", page=page, **_template_functions(request, history))
-
     async def show_booking(request: Request) -> Response:
-        booking, translate = require_own_booking(request), translations_for(request)
-        meetings = {_meeting_key(each): meeting_in_words(each, translate) for each in _future_meetings(booking)}
-        values = {
-            "booking": booking,
-            "meetings": meetings,
-            "id": uuid4(),
-            "seq": history.seq,
-            "all_meetings": ALL_MEETINGS,
-        }
-        return render_template(request, "rooms/my_request.html", 200, **values, **_template_functions(request, history))
+        booking, person = require_own_booking(request), signed_in_user(request)
+        context = booking_page_context(request, follower, require_lifecycle_from_url(request, follower))
+        is_owner = booking.owner == person.owner
+        is_term_open = BookingLimits.of(history, booking.term.name, person.role, now()).is_term_open
+        cancelled = None if context.get("moved_to") else context.get("former_meeting")
+        return render_template(
+            request,
+            "rooms/own_booking.html",
+            **context,
+            is_owner=is_owner,
+            status=state_key(booking),
+            # Later details were written by staff, for staff.
+            note=dict(booking.at(0).requirements.details).get("note") if is_owner else None,
+            timeline=timeline_entries(history, booking, person.owner, translations_for(request)),
+            ask_again=_filled_form_url(booking) if is_owner and booking.state in (REJECTED, EXPIRED) else "",
+            replacement_url=_replacement_form_url(booking, cancelled) if cancelled and is_term_open else "",
+            may_cancel=is_owner or is_term_open,
+            future_meetings=_future_meetings(booking),
+            meeting_key=_meeting_key,
+            all_meetings=ALL_MEETINGS,
+            id=uuid4(),
+            seq=history.seq,
+        )
 
     async def withdraw_request(request: Request) -> Response:
         form, booking = await read_form(request), require_own_booking(request)
@@ -86,11 +103,19 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     async def cancel_meetings(request: Request) -> Response:
         form, booking = await read_form(request), require_own_booking(request)
         translate, url = translations_for(request), request_url(booking.number)
-        actor, reason = str(principals.faculty(booking.faculty_id)), translate("my_requests.cancel_reason")
+        actor = str(principals.faculty(booking.faculty_id))
+        reason = clean_text(str(form.get("motivo", ""))) or translate("my_requests.cancel_reason")
         base = CorrectPlacements(str(form.get("id") or uuid4()), booking.term.name, actor, reason)
         base = base._replace(read_seq=parse_displayed_seq(form, follower))
-        command = _build_cancellation(booking, base, str(form.get("sesion", "")))
-        if command is None:
+        meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(booking)}
+        key = str(form.get("sesion", ""))
+        if key == ALL_MEETINGS and meetings:
+            command = build_release_command(base, booking.key, booking.to_state(), CorrectionScope.from_now())
+        elif key in meetings:
+            day, start, _ = meetings[key]
+            command = BookingEditor(booking.to_state(), base).select_meeting(day, start).cancel()
+            url = meeting_url(booking.number, day, start)
+        else:
             return RedirectResponse(f"{url}?rechazo=NO_FUTURE_MEETING", 303)
         action = PageAction(request, "cancelled meetings", transaction=booking.transaction_id)
         reply = await action.send(sender, command_to_request(command), principals.REQUESTER)
@@ -100,22 +125,25 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         return redirect_with_refusal(url, reply, translate)
 
     return [
-        PageRoute(PATH, list_bookings, Access.REQUESTERS),
+        PageRoute(MEETING_PATH, show_booking, Access.REQUESTERS),
         PageRoute(PATH + "/{number:int}", show_booking, Access.REQUESTERS),
         PageRoute(PATH + "/{number:int}/retirar", withdraw_request, Access.REQUESTERS, methods=["POST"]),
         PageRoute(PATH + "/{number:int}/cancelar", cancel_meetings, Access.REQUESTERS, methods=["POST"]),
     ]
 
 
-def _template_functions(request: Request, history: RequestHistory) -> dict[str, Any]:
-    translate = translations_for(request)
-    return {
-        "summarize": partial(summarize_request, translate=translate),
-        "timeline": partial(timeline_entries, history, translate=translate),
-        "state_of": state_key,
-        "future_meetings": _future_meetings,
-        "filled_form_url": _filled_form_url,
+def _replacement_form_url(booking: Booking, cancelled: Occurrence) -> str:
+    """Return the URL of the request form for a meeting like a cancelled one, whose date and room are left to choose."""
+    values = {
+        "titulo": booking.name,
+        "periodo": booking.term.name,
+        "facultad": str(booking.faculty_id),
+        "desde": format_time_input(cancelled.start),
+        "hasta": format_time_input(cancelled.end),
+        "personas": str(booking.requirements.seats or ""),
+        "necesita": ", ".join(booking.requirements.needs),
     }
+    return url_with_query(BOOKING_PATH, values)
 
 
 def _filled_form_url(booking: Booking) -> str:
@@ -123,22 +151,11 @@ def _filled_form_url(booking: Booking) -> str:
 
 
 def _future_meetings(booking: Booking) -> list[Occurrence]:
-    if booking.reported_state != CONFIRMED:
+    if booking.reported_state != CONFIRMED or not booking.hours:
         return []
     meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
-    return [meeting for meeting in meetings if not has_ended(meeting)]
+    return [meeting for meeting in meetings if not has_begun(meeting, Moment.of(now()))]
 
 
 def _meeting_key(meeting: Occurrence) -> str:
     return f"{meeting.day}/{meeting.start}"
-
-
-def _build_cancellation(booking: Booking, base: CorrectPlacements, key: str) -> Release | CorrectPlacements | None:
-    """Return the command that cancels one future meeting or all, or None if `key` names none."""
-    meetings = _future_meetings(booking)
-    if key == ALL_MEETINGS and meetings:
-        return build_release_command(base, booking.key, booking.to_state(), CorrectionScope.from_now())
-    for meeting in meetings:
-        if _meeting_key(meeting) == key:
-            return BookingEditor(booking.to_state(), base).select_meeting(meeting.day, meeting.start).cancel()
-    return None

@@ -1,0 +1,105 @@
+"""Internal: /mi-semana, a person's classes and requests by day, and their calendar file and feed."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from datetime import timedelta
+from functools import partial
+from typing import Final
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+
+from ops.services.calendars.calendar_sections import select_feed_sections
+from ops.terminal.time_zone import today
+from ops.text.dates import date_in_words, date_range_in_words
+from ops.text.meeting_times import time_range_in_words
+from ops.web.actions.page_action import PageAction
+from ops.web.authentication import SignedInUser
+from ops.web.forms import read_form
+from ops.web.rooms.pages.bookings import requests
+from ops.web.rooms.views.date_fields import parse_date_or_none
+from ops.web.rooms.views.downloads import attachment_response
+from ops.web.rooms.views.own_bookings import state_key, summarize_request
+from ops.web.rooms.views.paging import select_page
+from ops.web.rooms.views.personal_week import PersonalWeek
+from ops.web.routes import Access, PageRoute
+from ops.web.server import get_site_context, render_template, run_download_in_worker, translations_for
+from ops.web.sessions import signed_in_user
+from ops.web.views.feed_cache import MEDIA_TYPE
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.directory.grants import PERSON
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.personal_bookings import personal_bookings
+
+PATH: Final = "/mi-semana"
+SUBSCRIPTION_PATH: Final = f"{PATH}/calendario"
+PAGE_ROWS: Final = 20
+
+
+def has_bookings(history: RequestHistory, person: SignedInUser) -> bool:
+    return bool(personal_bookings(history, person.account))
+
+
+def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
+    async def show_week(request: Request) -> Response:
+        params, translate = request.query_params, translations_for(request)
+        day = parse_date_or_none(params.get("fecha", "")) or today()
+        monday = day - timedelta(day.weekday())
+        week = PersonalWeek(history, _require_account(request), monday, translate)
+        return render_template(
+            request,
+            "rooms/my_week.html",
+            week=week,
+            today=today(),
+            dates=date_range_in_words(monday, week.days[-1], translate),
+            previous_week=monday - timedelta(weeks=1),
+            next_week=monday + timedelta(weeks=1),
+            page=select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS),
+            may_subscribe=history.directory.format_level >= POSITIONS_LEVEL,
+            in_words=partial(date_in_words, translate=translate, weekday=True),
+            hours=time_range_in_words,
+            summarize=partial(summarize_request, translate=translate),
+            state_of=state_key,
+        )
+
+    @run_download_in_worker
+    def download_calendar(request: Request) -> Response:
+        from ops.services.calendars.calendar_files import render_dated_calendar  # slow to import
+
+        content = render_dated_calendar(select_feed_sections(history, PERSON, _require_account(request)))
+        return attachment_response("aulario.ics", content, MEDIA_TYPE)
+
+    async def show_subscription(request: Request) -> Response:
+        feed = history.directory.personal_feed(_require_account(request))
+        return render_template(request, "rooms/my_feed.html", feed=feed, address=None)
+
+    async def subscribe(request: Request) -> Response:
+        form, person, account = await read_form(request), signed_in_user(request), _require_account(request)
+        feed = history.directory.personal_feed(account)
+        # A new feed ends the old one, so reloading the page must not create it.
+        if feed is not None and form.get("reemplaza") != feed.id:
+            return RedirectResponse(SUBSCRIPTION_PATH, 303)
+        create_feed = get_site_context(request).sessions.grants.create_feed
+        created, path, _ = await asyncio.to_thread(create_feed, PERSON, account, person.audit_name, person.attribution)
+        PageAction(request, "created a personal feed", feed=created.id).record()
+        # No redirect: it would put the code in a URL that proxies log.
+        return render_template(request, "rooms/my_feed.html", address=request.url.replace(path=path, query=""))
+
+    return [
+        PageRoute(PATH, show_week, Access.SIGNED_IN),
+        PageRoute(requests.PATH, show_week, Access.REQUESTERS),
+        PageRoute(f"{PATH}.ics", download_calendar, Access.SIGNED_IN),
+        PageRoute(SUBSCRIPTION_PATH, show_subscription, Access.SIGNED_IN),
+        PageRoute(SUBSCRIPTION_PATH, subscribe, Access.SIGNED_IN, methods=["POST"]),
+    ]
+
+
+def _require_account(request: Request) -> str:
+    """Return the name under which the user's bookings are kept. A requester's name need not be an address."""
+    person = signed_in_user(request)
+    if account := person.owner or person.account:
+        return account
+    raise HTTPException(404, translations_for(request)("my_week.no_account"))

@@ -1,0 +1,158 @@
+"""Internal: the meetings, warnings and bookings that *My week* shows."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from functools import cache, partial
+from typing import NamedTuple
+
+from ops.terminal.time_zone import today
+from ops.text.dates import dates_in_words, meeting_in_words
+from ops.text.translations import Translations
+from ops.web.rooms.views.links import meeting_url
+from ops.web.rooms.views.selected_meeting import has_ended, rooms_of_meeting
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.series import Series
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.queries.effects import booking_of
+from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.personal_bookings import personal_bookings
+from projections.rooms.queries.request_schedules import schedule_of_booking
+
+
+class WeekEntry(NamedTuple):
+    """One meeting. `note` describes a change, or says that the request is pending."""
+
+    meeting: Occurrence
+    booking: Booking
+    rooms: str = ""
+    note: str = ""
+    takes_place: bool = True
+
+    @property
+    def url(self) -> str:
+        return meeting_url(self.booking.number, self.meeting.day, self.meeting.start)
+
+
+class PersonalWeek:
+    """A person's week from `monday`. `bookings` are those of the terms that last until then, or until today."""
+
+    def __init__(self, history: RequestHistory, account: str, monday: date, translate: Translations) -> None:
+        self._history, self._translate = history, translate
+        self.days = [monday + timedelta(offset) for offset in range(7)]
+        self.bookings = _current_bookings(history, account, min(monday, today()))
+        self._meetings = {booking: self._list_meetings(booking) for booking in self.bookings}
+
+    def next_meeting(self) -> WeekEntry | None:
+        """Return the meeting that is under way, or else the next one, whatever its week."""
+        candidates = {}
+        for booking, meetings in self._meetings.items():
+            upcoming = next((meeting for meeting in meetings if not has_ended(meeting)), None)
+            if upcoming and not booking.is_pending_request:
+                candidates[upcoming] = booking
+        first = min(candidates, default=None)
+        return None if first is None else self._build_entry(candidates[first], first)
+
+    def entries(self) -> list[WeekEntry]:
+        """Return the week's meetings in order, with those that were cancelled or moved to another time."""
+        entries = []
+        for booking, meetings in self._meetings.items():
+            entries += [self._build_entry(booking, meeting) for meeting in meetings if meeting.day in self.days]
+            for meeting, note in self._former_meetings(booking).items():
+                if meeting.day in self.days:
+                    entries.append(WeekEntry(meeting, booking, note=note, takes_place=False))
+        return sorted(entries, key=lambda entry: entry.meeting)
+
+    def break_names(self) -> dict[date, str]:
+        names = {}
+        for calendar in filter(None, {booking.calendar for booking in self.bookings}):
+            for day in self.days:
+                if term_break := calendar.break_on(day):
+                    names[day] = term_break.name
+        return names
+
+    def missing_rooms(self) -> list[tuple[Booking, str]]:
+        """Return the bookings that lack a room for a coming meeting, each with the dates."""
+        missing = []
+        for booking in self.bookings:
+            schedule = schedule_of_booking(booking, today())
+            unplaced = {DENIED: schedule.when, CONFIRMED: schedule.unplaced}.get(booking.reported_state)
+            if unplaced is None or (booking.calendar and all(map(has_ended, unplaced.occurrences()))):
+                continue
+            dates = dates_in_words(unplaced, self._translate) or self._translate("placements.whole_term")
+            missing.append((booking, dates))
+        return missing
+
+    def _list_meetings(self, booking: Booking) -> list[Occurrence]:
+        if booking.state == DENIED:
+            return _requested_meetings(booking)
+        if not (booking.confirmed_seq or booking.is_pending_request):
+            return []
+        state = booking_of(self._history, booking.number)
+        return state.dated_times(state.meetings).occurrences()
+
+    def _build_entry(self, booking: Booking, meeting: Occurrence) -> WeekEntry:
+        rooms, note = _room_ids(booking, meeting), ""
+        if booking.is_pending_request:
+            note = self._translate("my_requests.states.held")
+        elif rooms and (former_rooms := self._former_rooms(booking, meeting, rooms)):
+            note = self._translate("my_week.instead_of", rooms=", ".join(former_rooms))
+        return WeekEntry(meeting, booking, ", ".join(rooms), note)
+
+    def _former_rooms(self, booking: Booking, meeting: Occurrence, rooms: list[str]) -> list[str]:
+        """Return the rooms from which a meeting was last moved, if the lecturer may still expect it there."""
+        used_rooms = {booking.term.catalog.ids[placement.room] for placement in booking.placements}
+        for seq in reversed(booking.revision_seqs):
+            former_rooms = _room_ids(booking.at(seq - 1), meeting)
+            if former_rooms and former_rooms != rooms:
+                # A class that left a room for the whole term, as when it was planned, has never met there.
+                return former_rooms if booking.owner or used_rooms.issuperset(former_rooms) else []
+        return []
+
+    def _former_meetings(self, booking: Booking) -> dict[Occurrence, str]:
+        """Return a note for each meeting that was cancelled or moved to another time."""
+        if booking.state != CONFIRMED or booking.calendar is None or not booking.requirements.hours:
+            return {}
+        series, translate = Series.of(booking.requirements, booking.calendar), self._translate
+        notes = dict.fromkeys(series.cancelled_meetings, translate("my_requests.states.released"))
+        for actual, original in series.moved_meetings.items():
+            if actual != original:
+                notes[original] = translate("my_week.moved_to", when=meeting_in_words(actual, translate))
+        return notes
+
+
+def _current_bookings(history: RequestHistory, account: str, since: date) -> list[Booking]:
+    """Return a person's bookings in the terms that had not ended by `since`, ordered by date."""
+    open_denials_in = cache(partial(open_denials, history))
+    bookings = []
+    for booking in personal_bookings(history, account):
+        if booking.calendar is not None and booking.calendar.last < since:
+            continue
+        # An import leaves ended and replaced requests behind, which were never a lecturer's classes.
+        is_class = booking.state == CONFIRMED or bool(booking.past_placements)
+        if booking.state == DENIED and not booking.dismissed_seq:
+            is_class = booking.row in open_denials_in(booking.term.name)
+        if is_class or booking.owner:
+            bookings.append(booking)
+    return sorted(bookings, key=_date_sort_key)
+
+
+def _date_sort_key(booking: Booking) -> tuple[date, int]:
+    """Sort by the next meeting. Bookings without one come last, the newest first."""
+    for meeting in _requested_meetings(booking):
+        if not has_ended(meeting):
+            return meeting.day, meeting.start
+    return date.max, -booking.number
+
+
+def _requested_meetings(booking: Booking) -> list[Occurrence]:
+    return booking.dated_times(Times.of(booking.hours)).occurrences()
+
+
+def _room_ids(booking: Booking, meeting: Occurrence) -> list[str]:
+    """Return a meeting's rooms. An earlier version of the booking is read with today's dates and room names."""
+    calendar = booking.term.calendar_at(booking.history.seq)
+    state = booking.to_state()._replace(catalog=booking.term.catalog, calendar=calendar)
+    return [room.id for room in rooms_of_meeting(state, meeting)]
