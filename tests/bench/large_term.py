@@ -8,6 +8,9 @@ from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from projections.rooms.commands import Reserve, SetTermDates
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import OPERATOR_ACTOR
@@ -57,14 +60,19 @@ def sections_csv(config: ClusterConfig, numbers: Iterable[int], prefix: str = ""
     return "Faculty,Course,Section,Enrollment,Days,Time\n" + "".join(rows)
 
 
-def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | None = None) -> int:
+def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | None = None, lecturers: int = 0) -> int:
     """Request rooms for the first sections in the empty logs of a new cluster. Return the number of events.
 
-    `dates` are the term's first and last day.
+    `dates` are the term's first and last day. The sections are shared out among `lecturers` accounts.
     """
 
-    def set_dates(numbers: Sequence[int]) -> list[SetTermDates]:
-        return [SetTermDates("dates", config.term, OPERATOR_ACTOR, *dates)] if dates and 0 in numbers else []
+    def prepare(numbers: Sequence[int]) -> list[ChangeDirectory | SetTermDates]:
+        commands: list[ChangeDirectory | SetTermDates] = []
+        if lecturers and 0 in numbers:
+            commands.append(ChangeDirectory("level", FormatLevelRaised(POSITIONS_LEVEL), OPERATOR_ACTOR))
+        if dates and 0 in numbers:
+            commands.append(SetTermDates("dates", config.term, OPERATOR_ACTOR, *dates))
+        return commands
 
     def request(number: int) -> Reserve:
         section, course = generated_section(config, number), number // SECTIONS_PER_COURSE
@@ -72,6 +80,7 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
             section.enrollment,
             hours=parse_meeting_times(f"{day} {section.time}" for day in section.days),
             group=section.group,
+            accounts=(lecturer_account(number % lecturers),) if lecturers else (),
         )
         return Reserve(
             f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}",
@@ -85,7 +94,11 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
             fit=requirements,
         )
 
-    return write_logs(config, sections, request, set_dates)
+    return write_logs(config, sections, request, prepare)
+
+
+def lecturer_account(number: int) -> str:
+    return f"lecturer{number}@example.edu"
 
 
 def generated_section(config: ClusterConfig, number: int) -> Section:

@@ -77,7 +77,7 @@ def _measure_pages(site: Site) -> None:
     pages = {
         "Today, operator": (operator, "/hoy"),
         "Today, coordinator": (coordinator, "/hoy"),
-        "My requests": (lecturer, "/solicitudes"),
+        "My week": (lecturer, "/solicitudes"),
         "day grid": (lecturer, f"/aulas?fecha={FIRST_MONDAY}"),
         "form": (lecturer, f"/pedir/aula?fecha={FIRST_MONDAY}"),
     }

@@ -60,8 +60,9 @@ def approve_the_lecturers_request(page, lecturer_link):
 
     lecturer = Client(lecturer_link[1], "en")
     lecturer.sign_in(lecturer_link[0])
-    lecturer.click("My requests")
+    lecturer.click("My week")
     assert lecturer.texts(".outcome b") == ["Booked"]
+    assert "instead of Ceiba 102" in lecturer.text("#week")
 
 
 def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up(tmp_path):

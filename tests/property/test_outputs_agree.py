@@ -17,11 +17,15 @@ from selectolax.lexbor import LexborHTMLParser
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from es.machine import Accepted
+from nodes.rooms.principals import REQUESTER
 from ops.services.export_rows import COLUMNS
 from ops.web.api.handler_context import ApiContext
 from ops.web.authentication import UserSessions
 from ops.web.live.log_follower import FollowerStatus, LogFollower
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange, Release, Reserve
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.queries.undo import UndoRefused, inverse_of
@@ -38,6 +42,7 @@ CLASS_DAYS = [
 UPCOMING_DAYS = [day for day in CLASS_DAYS if str(day) >= TODAY]
 HOURS = (["MO 10:00-12:00"], ["MO 14:00-15:30", "WE 14:00-15:30"], ["WE 11:00-12:00"], ["WE 16:00-18:00"])
 KINDS = ("book", "rename", "move", "reschedule", "cancel", "release", "undo")
+LECTURERS = "ana@example.edu", "bo@example.edu"
 
 
 class Meeting(NamedTuple):
@@ -48,12 +53,18 @@ class Meeting(NamedTuple):
     name: str
 
 
+def lecturers_of(key):
+    """Return one lecturer, the other or both."""
+    return (LECTURERS[:1], LECTURERS[1:], LECTURERS)[int(key[1:]) % 3]
+
+
 class History:
     """Random operations on a running term. `names` holds each booking's name according to the commands alone."""
 
     def __init__(self, seed):
         self.random, self.campus, self.succeeded = Random(seed), AttributedCampus(), Counter()
         self.names, self.released, self._names_before_correction = {}, set(), {}
+        self.campus.do(ChangeDirectory("upgrade", FormatLevelRaised(POSITIONS_LEVEL), OPERATOR))
 
     def play(self, count):
         for number in range(count):
@@ -64,6 +75,7 @@ class History:
 
     def book(self, _, key):
         requirements = Requirements(hours=parse_meeting_times(self.random.choice(HOURS)), group="01")
+        requirements = requirements._replace(accounts=lecturers_of(key))
         program_id = len(self.campus.batches)
         request = Reserve(key, 1, "F1", program_id, f"Art {key}", TERM, 1, 0, fit=requirements, accept=True)
         answer = self.campus.do(request)
@@ -227,6 +239,23 @@ def check_pages(site, expected, days):
         assert shown == {(day.weekday(), start, end, name) for day, start, end, _, name in upcoming}, "the door sign"
 
 
+def check_personal_outputs(history, site, expected, account):
+    names = {name for key, name in history.names.items() if account in lecturers_of(key)}
+    own = {meeting for meeting in expected if meeting.name in names}
+    sessions = UserSessions(site.config, site.directory)
+    site.headers["cookie"] = f"aulario-http={sessions.sign_in(sessions.create_named_link(None, account, [REQUESTER]))}"
+    feed = site.get(sessions.grants.create_feed("person", account).path)
+    assert from_calendar(feed) == from_calendar(site.get("/mi-semana.ics")) == own
+    shown = set()
+    for week in range(7):
+        page = LexborHTMLParser(site.get(f"/mi-semana?fecha={FIRST_DAY + timedelta(weeks=week)}"))
+        for entry in page.css("#week li:has(strong)"):
+            day = date.fromisoformat(entry.parent.id.removeprefix("day-"))
+            times, room, name = (entry.css_first(selector).text() for selector in (".num", "strong", "b"))
+            shown.add(Meeting(day, *times.split("–"), room, name))
+    assert shown == own
+
+
 def read_feeds(site):
     grants = UserSessions(site.config, site.directory).grants
     paths = (grants.create_feed("room", room).path for room in ROOMS.ids)
@@ -250,5 +279,7 @@ def test_all_outputs_agree_on_the_name_room_and_time_of_each_meeting(tmp_path, m
         check_api_and_downloads(site, expected)
         check_pages(site, expected, days)
         check_commands(history, directory / "cluster", expected, days)
+        for account in LECTURERS:
+            check_personal_outputs(history, site, expected, account)
         succeeded += history.succeeded
     assert set(succeeded) == set(KINDS), "some kinds of operation never succeed, so they are not tested"

@@ -30,6 +30,11 @@ ALLOWED = {
     "GET /pedir/aula",
     "POST /pedir/aula",
     "GET /pedir/aula/espera",
+    "GET /mi-semana",
+    "GET /mi-semana.ics",
+    "GET /mi-semana/calendario",
+    "POST /mi-semana/calendario",
+    "GET /reunion",
     "GET /solicitudes",
     "GET /solicitudes/{number:int}",
     "POST /solicitudes/{number:int}/retirar",
@@ -131,7 +136,7 @@ def test_only_the_known_routes_answer_a_requester(site, monkeypatch):
 @pytest.mark.parametrize("user", ["anyone@example.edu", "retired@example.edu", "keyless@example.edu"])
 def test_a_proxy_user_without_a_usable_role_is_a_requester(site, user):
     page = ProxyClient(site, user)
-    assert page.url.endswith("/aulas")
+    assert page.url.endswith("/mi-semana")
     assert page.get("/registro").status == 403
 
 

@@ -22,6 +22,7 @@ def test_a_lecturer_asks_in_four_clicks_and_a_coordinator_approves_in_two_after_
     coordinator = visit(site.new_link("faculty:1", "program:1/*"), signed_in=False, language="en")
     expect(coordinator.locator("#live")).to_have_class("state live")
 
+    lecturer.get_by_role("link", name="Calendar").click()
     lecturer.get_by_role("link", name="Go to Tuesday").click()
     lecturer.get_by_role("link", name="A-1, 14:00–15:00").click()
     expect(lecturer.get_by_label("Title")).to_be_focused()
@@ -37,6 +38,6 @@ def test_a_lecturer_asks_in_four_clicks_and_a_coordinator_approves_in_two_after_
     coordinator.get_by_role("button", name="Approve selected").click()
     expect(coordinator.locator("#answers")).to_have_text("Review session: approved in A-1.")
 
-    lecturer.get_by_role("link", name="My requests").click()
+    lecturer.get_by_role("link", name="My week").click()
     expect(lecturer.locator(".outcome b")).to_have_text("Booked")
     assert websockets == []

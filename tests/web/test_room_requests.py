@@ -71,9 +71,10 @@ def test_a_request_is_pending_until_it_is_approved_and_names_no_other_person(lec
     approve(coordinator, url)
     assert coordinator.text("#answers") == f"Review session: approved in {room}."
 
-    lecturer.click("My requests")
+    lecturer.click("My week")
     assert lecturer.text(".outcome b") == "Booked"
-    assert lecturer.texts(".timeline p") == [f"You asked for {room}.", "The request was approved."]
+    lecturer.click("Review session")
+    assert lecturer.texts(".timeline p") == ["The request was approved.", f"You asked for {room}."]
     assert "luis" not in lecturer.response.text
 
 
@@ -103,14 +104,14 @@ def test_a_rejection_needs_a_reason_which_the_lecturer_sees(lecturer, coordinato
 def test_approval_with_another_room_moves_the_booking_unless_that_room_was_taken(site, lecturer, coordinator, room):
     url, taken, free = ask(lecturer, room, "Talk"), f"A-{next(_numbers)}", f"A-{next(_numbers)}"
     coordinator.goto(url)
-    coordinator.select("Another free room", taken)
+    coordinator.select("Room to book", taken)
     ask(new_lecturer(site), taken, "Faster")
-    coordinator.click("Approve with this room")
+    coordinator.submit()
     assert taken in coordinator.text("[role=alert]")
     assert state_of(lecturer, url) == "Awaiting approval"
 
-    coordinator.select("Another free room", free)
-    coordinator.click("Approve with this room")
+    coordinator.select("Room to book", free)
+    coordinator.submit()
     assert coordinator.text("#answers") == f"Talk: approved in {free}."
     assert state_of(lecturer, url) == "Booked"
     assert f"{free} instead of {room}" in lecturer.text(".timeline")
@@ -125,7 +126,7 @@ def test_several_requests_are_answered_at_once_with_a_result_for_each(site, lect
     lecturer.goto(urls[2])
     lecturer.click("Withdraw")
     today.click("Approve selected")
-    assert today.texts("#answers li") == [f"Part 26: approved in {room}.", "Part 27: its requester had withdrawn it."]
+    assert today.texts("#answers li") == [f"Part 26: approved in {room}.", "Part 27: the lecturer had withdrawn it."]
 
     today.check("Part 28")
     today.fill("Reason for rejecting", "Too many parts")
@@ -167,10 +168,10 @@ def test_a_lecturers_open_form_does_not_cancel_meetings_that_were_added(site, le
     lecturer.goto(url)
     [booking] = site.rows("allocations", "--term", TERM, "--room", room)
     site.run("change", booking["transaction_id"], "--until", "2026-09-16")
-    lecturer.select("Meetings to cancel", "All 2 remaining meetings")
+    lecturer.check("All 2 remaining meetings")
     lecturer.click("Cancel the chosen meetings")
     assert "confirm again" in lecturer.text("[role=alert]")
-    lecturer.select("Meetings to cancel", "All 4 remaining meetings")
+    lecturer.check("All 4 remaining meetings")
     lecturer.click("Cancel the chosen meetings")
     assert lecturer.text(".outcome b") == "Cancelled"
 
@@ -179,7 +180,7 @@ def test_a_lecturer_cancels_one_future_meeting_or_all_but_no_past_one(site, lect
     url = ask(lecturer, room, "Seminar", repetir="semanal", ultimo="2026-09-16")
     approve(coordinator, url)
     site.cluster.set_time("2026-08-27 10:00")
-    assert "is over" in lecturer.post(f"{url}/cancelar", {"sesion": "2026-08-26/840"}).text
+    assert "has begun" in lecturer.post(f"{url}/cancelar", {"sesion": "2026-08-26/840"}).text
 
     api = Api(site.cluster)
 
@@ -188,10 +189,11 @@ def test_a_lecturer_cancels_one_future_meeting_or_all_but_no_past_one(site, lect
         return [day for day in days if api.get("/day", room=room, date=day)["classes"]]
 
     lecturer.goto(url)
-    lecturer.select("Meetings to cancel", "2026-09-09/840")
+    lecturer.click("September 9")
     lecturer.click("Cancel the chosen meetings")
     assert days_with_the_seminar() == ["2026-08-26", "2026-09-02", "2026-09-16"]
-    lecturer.select("Meetings to cancel", "All 2 remaining meetings")
+    lecturer.goto(url)
+    lecturer.check("All 2 remaining meetings")
     lecturer.click("Cancel the chosen meetings")
     assert lecturer.text(".outcome b") == "Cancelled"
     assert days_with_the_seminar() == ["2026-08-26"]
@@ -260,8 +262,8 @@ def test_the_grid_offers_only_the_times_and_rooms_that_the_rules_allow(lecturer,
 def test_the_form_names_the_rule_that_a_request_breaks(lecturer, room, fields, rule):
     ask(lecturer, room, "Against the rules", **fields)
     assert rule in lecturer.text("#rooms .note")
-    lecturer.click("My requests")
-    assert "You have not asked for a room yet" in lecturer.text("main")
+    lecturer.click("My week")
+    assert "There are no classes or requests" in lecturer.text("main")
 
 
 def test_suggested_times_are_within_the_opening_hours(coordinator):
@@ -274,8 +276,8 @@ def test_the_primary_limits_a_lecturers_pending_requests(lecturer, room):
     for day in range(1, 5):
         ask(lecturer, room, "Many", fecha=f"2026-09-0{day}")
     assert "3" in lecturer.text("[role=alert]")
-    lecturer.click("My requests")
-    assert lecturer.count("article") == 3
+    lecturer.click("My week")
+    assert lecturer.count("#bookings li") == 3
 
 
 def test_a_closures_preview_and_a_blocked_move_link_the_request(site, lecturer, room):

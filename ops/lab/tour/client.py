@@ -35,6 +35,7 @@ class TourClient:
         self._send_term_change(term.build_term_dates_request())
         self._request_sections(term.sections, expected_status=ACCEPTED)
         self._request_sections([term.section_to_be_denied()], expected_status=DENIED)
+        self._send_term_change(term.build_instructor_request())
         self._send_term_change(term.build_cancellation_request())
         closure_seq = self._send_term_change(term.build_room_closure_request())
         self._send_term_change(RulesRequest("rules", term.name, *RULES))

@@ -91,6 +91,14 @@ class InventedTerm:
             for section, request in zip(planned, imported.requests, strict=True)
         ]
 
+    def build_instructor_request(self) -> PlacementsRequest:
+        """Give LECTURER a section on every day of the week, in the closed room, so that their week has changes."""
+        sections = {section.days: section for section in self.sections if section.room.id == CLOSED_ROOM}
+        amendments = [
+            Amendment(each.faculty_id, each.transaction_id, accounts=(LECTURER,)) for each in sections.values()
+        ]
+        return PlacementsRequest("instructor", self.name, reason="Asignación docente", amendments=tuple(amendments))
+
     def changed_course_list(self) -> str:
         """Return the term's list as CSV, in which one section has grown, one has another time, and one is new."""
         *unchanged, grown, rescheduled = [section for section in self.sections if section.room.kind != LAB]

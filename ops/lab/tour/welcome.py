@@ -39,7 +39,7 @@ def print_welcome(
         echo("\nSign in to see what to try. A link works once, within ten minutes; the command prints another:")
         click.echo(INDENT + ready_status["web"]["url"])
         _print_command(_aulario_command("web", "link", "--dir", str(directory)))
-        echo("\nTo ask for a room as a lecturer, open this link in a private window:")
+        echo("\nTo see a lecturer's week and ask for a room, open this link in a private window:")
         click.echo(INDENT + lecturer_link)
 
     echo("\nIn another terminal, replay the log to see where the closed room's sections went:")

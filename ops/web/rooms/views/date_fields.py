@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from datetime import date
 from typing import Final
 
+from ops.text.dates import date_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date

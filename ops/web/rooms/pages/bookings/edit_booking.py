@@ -1,4 +1,4 @@
-"""/solicitudes/N/cambiar and /solicitudes/N/horas: edit a booking's name, details, enrollment, features and times."""
+"""/solicitudes/N/cambiar and /solicitudes/N/horas: edit a booking's name, details, accounts, needs and times."""
 
 from __future__ import annotations
 
@@ -40,14 +40,18 @@ from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
 from projections.rooms.commands import NOT_FREE, CorrectPlacements
 from projections.rooms.decisions.blocking_requests import HeldRoom
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
+from projections.rooms.domain.limits import ACCOUNTS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import display_name, section_name
 from projections.rooms.queries.effects import booking_of
 
 NAME, TITLE, ENROLLMENT, FEATURES, TIMES = "nombre", "titulo", "inscritos", "necesita", "cuando"
+ACCOUNTS: Final = "cuentas"
 _USUAL_DETAILS: Final = {TITLE: "title", "docente": "instructor", "contacto": "contact"}
 _VALUE_CHARS_MAX: Final = 3_000
 
@@ -79,6 +83,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 values=current | edited,
                 details=_detail_fields(booking),
                 is_named_by_title=is_named_by_title,
+                has_accounts=history.directory.format_level >= POSITIONS_LEVEL,
                 errors=errors,
                 problem=problem,
                 blocking=blocking,
@@ -157,6 +162,7 @@ def _form_values(booking: BookingState, translate: Translations) -> dict[str, st
         ENROLLMENT: str(requirements.seats or ""),
         FEATURES: ", ".join(requirements.needs),
         TIMES: times,
+        ACCOUNTS: ", ".join(requirements.accounts),
         **{field: details.get(name, "") for field, name in _detail_fields(booking).items()},
     }
 
@@ -192,6 +198,12 @@ def _parse_amendment_values(
         if not (enrollment.isdecimal() and len(enrollment) < 9 and 1 <= int(enrollment) <= SEATS_MAX):
             raise InvalidField(ENROLLMENT, translate("amend.bad_enrollment", most=SEATS_MAX))
         values["seats"] = int(enrollment)
+    if ACCOUNTS in edited:
+        try:
+            values["accounts"] = parse_accounts(edited[ACCOUNTS])
+        except InvalidAccounts as error:
+            key = "amend.bad_account" if error.value else "amend.too_many_accounts"
+            raise InvalidField(ACCOUNTS, translate(key, value=error.value, most=ACCOUNTS_MAX)) from None
     if FEATURES in edited:
         values["needs"] = tuple(split_labels(edited[FEATURES]))
     times = parse_times_input(edited.get(TIMES, ""), booking.calendar, translate)

@@ -46,7 +46,9 @@ def has_bookings(history: RequestHistory, person: SignedInUser) -> bool:
 def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
     async def show_week(request: Request) -> Response:
         params, translate = request.query_params, translations_for(request)
-        day = parse_date_or_none(params.get("fecha", "")) or today()
+        day = parse_date_or_none(params.get("fecha") or str(today()))
+        if day is None or not 1900 <= day.year <= 2999:
+            raise HTTPException(400, translate("calendar.wrong_years"))
         monday = day - timedelta(day.weekday())
         week = PersonalWeek(history, _require_account(request), monday, translate)
         return render_template(

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from calendar import FRIDAY
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import Final
 from uuid import uuid4
 
@@ -16,7 +18,7 @@ from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.services.booking_editor import BookingEditor, build_release_command
 from ops.services.correction_scope import CorrectionScope
 from ops.services.server_requests import command_to_request
-from ops.terminal.time_zone import now
+from ops.terminal.time_zone import now, today
 from ops.web.actions.commands import CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
@@ -133,11 +135,14 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
 
 
 def _replacement_form_url(booking: Booking, cancelled: Occurrence) -> str:
-    """Return the URL of the request form for a meeting like a cancelled one, whose date and room are left to choose."""
+    """Return the URL of the request form for a meeting like a cancelled one. It proposes the next working day."""
+    day = max(cancelled.day, today())
+    day += timedelta(1 if day.weekday() < FRIDAY else 7 - day.weekday())
     values = {
         "titulo": booking.name,
         "periodo": booking.term.name,
         "facultad": str(booking.faculty_id),
+        "fecha": str(day),
         "desde": format_time_input(cancelled.start),
         "hasta": format_time_input(cancelled.end),
         "personas": str(booking.requirements.seats or ""),

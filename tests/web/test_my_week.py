@@ -1,0 +1,241 @@
+"""A lecturer's own classes, on the pages and in their feed. It is Monday, 24 August 2026, at 10:00."""
+
+from __future__ import annotations
+
+from itertools import count
+from typing import NamedTuple
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.web.client import Client
+from tests.web.requesters import COORDINATOR, TERM, ProxyClient, ask, linked_requester, open_term, proxied_site
+
+_numbers = count(1)
+
+
+class Course(NamedTuple):
+    name: str
+    room: str
+    account: str
+    colleague: str
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with proxied_site(tmp_path_factory.mktemp("c")) as running:
+        open_term(running)
+        running.run("term", "dates", TERM, "2026-08-03", "2026-11-28", "--pause", "2026-10-12 Founders Day")
+        yield running
+
+
+def import_row(site, row, term=TERM, code=0):
+    path = site.cluster.directory / "courses.csv"
+    path.write_text(f"Faculty,Course,Hours,Features,Accounts,Contact\n1,{row},Secret contact")
+    site.run("import", path, "--term", term, "--yes", code=code)
+
+
+@pytest.fixture
+def course(site):
+    """Return a class with two lecturers, in a room of its own."""
+    number = next(_numbers)
+    course = Course(f"Algebra {number}", f"A-{number}", f"ana{number}@example.edu", f"secret{number}@example.edu")
+    import_row(site, f'{course.name},"Mo 8-9, We 8-9",{course.room},{course.account} {course.colleague}')
+    return course
+
+
+@pytest.fixture
+def lecturer(site, course):
+    return ProxyClient(site, course.account)
+
+
+def open_next_meeting(lecturer):
+    lecturer.goto("/")
+    lecturer.click(lecturer.find("#next"))
+
+
+def test_the_first_page_lists_own_classes_and_requests_by_date(site, course, lecturer):
+    import_row(site, f"Zoology,Tu 8-9,{course.room},bo@example.edu")
+    ask(lecturer, course.room, "Later", fecha="2026-09-04")
+    ask(lecturer, course.room, "Sooner", fecha="2026-08-25")
+    lecturer.goto("/")
+    assert lecturer.text("#next") == f"Next meeting {course.name} Wednesday, August 26, 8:00–9:00 {course.room}"
+    meeting = f"8:00–9:00 {course.name} {course.room}"
+    assert lecturer.texts("#week li") == [meeting, f"14:00–15:00 Sooner {course.room} Awaiting approval", meeting]
+    assert lecturer.texts("#bookings a") == ["Sooner", course.name, "Later"]
+    lecturer.click("Next week")
+    assert lecturer.texts("#week li b") == [course.name, course.name, "Later"]
+    lecturer.goto("/mi-semana?fecha=2026-10-12")
+    assert lecturer.texts("#week h3") == ["Monday, October 12 · Founders Day", "Wednesday, October 14"]
+    for day in ("0001-01-01", "9999-12-31", "soon"):
+        assert lecturer.get(f"/mi-semana?fecha={day}").status == 400
+
+
+def test_a_lost_room_is_shown_as_the_coordinator_sees_it_but_without_private_facts(site, course, lecturer):
+    site.run("room", "close", course.room, "--on", "2026-09-02", "--move", "--allow-unplaced", "--reason", "Secret")
+    lecturer.reload()
+    assert "No room" in lecturer.text("#missing") and "September 2" in lecturer.text("#missing")
+    lecturer.click(lecturer.find("#missing a"))
+    coordinator = ProxyClient(site, COORDINATOR, lecturer.url)
+    assert lecturer.text(".note.warning") == coordinator.text(".note.warning")
+    assert lecturer.texts("#meetings li") == coordinator.texts("#meetings li")
+    assert course.colleague in coordinator.text("#details")
+    for url in ("/", lecturer.url, "/mi-semana.ics", "/aulas?fecha=2026-08-26"):
+        assert "secret" not in lecturer.get(url).text.lower()
+    site.cluster.set_time("2026-09-02 09:00")
+    lecturer.goto("/")
+    assert lecturer.count("#missing") == 0
+
+
+def test_a_meeting_in_another_room_or_at_another_time_is_marked(site, course, lecturer):
+    open_next_meeting(lecturer)
+    ProxyClient(site, COORDINATOR, lecturer.url.replace("?", "/mover?destino=A-60&")).submit()
+    new_time = "/horario?vista=1&dia=2026-08-27&desde=10:00&hasta=11:00&"
+    ProxyClient(site, COORDINATOR, lecturer.url.replace("08-26", "08-31").replace("?", new_time)).submit()
+    lecturer.goto("/")
+    assert lecturer.text("#next").endswith(f"A-60 instead of {course.room}")
+    assert lecturer.text("#day-2026-08-27") == f"10:00–11:00 {course.name} {course.room}"
+    lecturer.click("Next week")
+    assert "Moved to Thursday, August 27" in lecturer.text("#day-2026-08-31")
+
+
+def test_a_denied_class_is_shown_without_a_room_until_it_is_placed(site, course):
+    import_row(site, f"Crowded,We 8-9,{course.room},eva@example.edu", code=1)
+    lecturer = ProxyClient(site, "eva@example.edu")
+    assert lecturer.texts("#week li") == ["8:00–9:00 Crowded No room"]
+    open_next_meeting(lecturer)
+    assert lecturer.text(".outcome") == "Needs a room"
+    coordinator = ProxyClient(site, COORDINATOR, lecturer.url)
+    coordinator.click(coordinator.find_all("#remedies button")[0])
+    coordinator.submit()
+    lecturer.goto("/")
+    assert (lecturer.count("#missing"), lecturer.texts("#week strong")) == (0, [course.room])
+
+
+def test_an_instructor_cancels_one_meeting_and_is_offered_a_replacement(site, course, lecturer):
+    open_next_meeting(lecturer)
+    lecturer.fill("Note for the faculty", "At a conference")
+    lecturer.click("Cancel this meeting")
+    assert "This meeting was cancelled" in lecturer.text("#meeting")
+    assert "You changed" in lecturer.text(".timeline")
+    assert "You changed" not in ProxyClient(site, course.colleague, lecturer.url).text(".timeline")
+    assert "At a conference" in ProxyClient(site, COORDINATOR, lecturer.url).text(".story")
+    lecturer.click("Ask for a replacement")
+    assert [lecturer.value(name) for name in ("Title", "Faculty", "From")] == [course.name, "1", "08:00"]
+    assert lecturer.count("#rooms .note") == 0
+    lecturer.goto("/")
+    assert lecturer.text("#day-2026-08-26") == f"8:00–9:00 {course.name} Cancelled"
+    assert "Monday, August 31" in lecturer.text("#next")
+
+
+def test_a_whole_class_a_begun_meeting_and_a_colleagues_class_cannot_be_cancelled(site, lecturer):
+    open_next_meeting(lecturer)
+    action, stranger = lecturer.find("#cancel form")["action"], ProxyClient(site, "stranger@example.edu")
+    assert stranger.get(lecturer.url).status == stranger.post(action, {"sesion": "2026-08-26/480"}).status == 404
+    assert "rechazo=FORBIDDEN" in lecturer.post(action, {"sesion": "todas"}).url
+    site.cluster.set_time("2026-08-26 08:10")
+    lecturer.click("Cancel this meeting")
+    assert "has begun" in lecturer.text("[role=alert]")
+    assert lecturer.count("#cancel") == 0
+
+
+def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course, lecturer):
+    lecturer.click("Add to my calendar")
+    url, application = lecturer.value("#enlace"), Client(site.url)
+    assert lecturer.link("Open in my calendar app")["href"] == url.replace("http:", "webcal:")
+    feed = application.get(url).text
+    assert feed.count("SUMMARY:") == feed.count(f"SUMMARY:{course.name}\r") == 2 * 17 - 1
+    assert "@" not in feed
+    open_next_meeting(lecturer)
+    lecturer.click("Cancel this meeting")
+    lecturer.goto("/")
+    lecturer.click("Add to my calendar")
+    assert application.get(url).text.count("SUMMARY:") == 2 * 17 - 2
+    lecturer.click("Replace the link")
+    assert (application.get(url).status, application.get(lecturer.value("#enlace")).status) == (404, 200)
+    assert site.browse("/sistema/accesos").response.status == 200
+
+
+def test_a_coordinator_edits_the_accounts_and_staff_who_teach_get_a_week(site, course, lecturer):
+    open_next_meeting(lecturer)
+    coordinator = ProxyClient(site, COORDINATOR, lecturer.url)
+    assert coordinator.links("My week") == []
+    coordinator.click("Edit the booking")
+    coordinator.fill("Lecturers' accounts", "Marta Gil")
+    coordinator.submit()
+    assert "Marta Gil" in coordinator.text("#cuentas-error")
+    coordinator.fill("Lecturers' accounts", "Marta Gil <Marta@Example.edu>")
+    coordinator.submit()
+    coordinator.submit()
+    assert lecturer.reload().status == 404
+    marta = ProxyClient(site, "marta@example.edu")
+    marta.click("My week")
+    assert course.name in marta.text("#next")
+    marta.click("Add to my calendar")
+    assert course.name in marta.get(marta.value("#enlace")).text
+
+
+def test_a_class_is_hidden_until_its_term_is_published(site):
+    site.run("term", "open", "2027-1", "--rooms", site.cluster.directory / "rooms.csv", "--yes")
+    site.run("term", "dates", "2027-1", "2027-01-18", "2027-05-15")
+    site.run("term", "rules", "2027-1", "--open-to", "operators")
+    import_row(site, "Draft,Mo 8-9,A-1,ines@example.edu", "2027-1")
+    lecturer = ProxyClient(site, "ines@example.edu")
+    assert "Draft" not in lecturer.response.text + lecturer.get("/mi-semana.ics").text
+    site.run("term", "rules", "2027-1", "--open-to", "faculties")
+    open_next_meeting(lecturer)
+    assert "To cancel this meeting, ask the coordinator" in lecturer.text("#meeting")
+
+
+def test_a_break_and_a_note_reach_whoever_answers(site, lecturer):
+    lecturer.goto("/pedir/aula?fecha=2026-10-13")
+    assert lecturer.find(".room-option", "No approval needed").text("b") == "Study"
+    lecturer.goto("/pedir/aula?fecha=2026-10-12")
+    assert "Founders Day" in lecturer.text("#rooms")
+    assert "No approval needed" not in lecturer.text("#rooms")
+    url = ask(lecturer, "Study", "Tutoring", fecha="2026-10-12", nota="For <two> students")
+    for path in ("/hoy", url):
+        text = ProxyClient(site, COORDINATOR, path).text("main")
+        assert "October 12 is in the break “Founders Day”" in text and "For <two> students" in text
+    lecturer.click("Withdraw and edit")
+    assert lecturer.value("#nota") == "For <two> students"
+
+
+@pytest.mark.parametrize(
+    ("query", "rule"),
+    [
+        ("fecha=2026-08-24&desde=18:00&personas=35", "excludes 60 free rooms. A request needs 24 h of notice"),
+        ("fecha=2026-08-24&desde=18:00", "24 h of notice"),  # Study remains
+        ("fecha=2026-08-28&personas=80", "Only some rooms are open to requests"),
+        ("fecha=2026-08-28&desde=21:00", "opening hours"),
+        ("fecha=2026-08-28&desde=08:00&hasta=19:00", "7 h"),
+        ("fecha=2026-11-27", "90 days"),
+    ],
+)
+def test_the_form_names_the_rule_that_removes_free_rooms(site, query, rule):
+    site.run("term", "rules", TERM, "--longest-hours", 7, "--days-ahead", 90)
+    lecturer = ProxyClient(site, "olga@example.edu", f"/pedir/aula?{query}")
+    assert rule in lecturer.text("#rooms .note")
+    assert "No suitable room" not in lecturer.text("#rooms")
+
+
+def test_a_phone_shows_the_next_room_at_once_and_needs_few_taps(site, course, visit, check_look):
+    lecturer = linked_requester(site, course.account)
+    page = visit.show(lecturer)
+    page.set_viewport_size({"width": 390, "height": 664})
+    expect(page.locator("#next").get_by_text(course.room)).to_be_in_viewport()
+    page.locator("#next").click()
+    page.get_by_text("Cancel…").click()
+    page.get_by_role("button", name="Cancel this meeting").click()
+    expect(page.locator("#meeting")).to_contain_text("This meeting was cancelled")
+
+    page.get_by_role("link", name="Calendar").click()
+    expect(page.get_by_label("Building")).to_be_hidden()
+    page.get_by_text("Date and filters").click()
+    expect(page.get_by_label("Building")).to_be_visible()
+
+    lecturer.cookies["aulario-language"] = "es"
+    lecturer.reload()
+    check_look(lecturer, "my-week")
+    lecturer.click("Añadir a mi calendario")
+    check_look(lecturer, "my-feed")
