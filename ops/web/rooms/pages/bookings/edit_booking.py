@@ -53,7 +53,7 @@ from projections.rooms.queries.effects import booking_of
 NAME, TITLE, ENROLLMENT, FEATURES, TIMES = "nombre", "titulo", "inscritos", "necesita", "cuando"
 ACCOUNTS: Final = "cuentas"
 _USUAL_DETAILS: Final = {TITLE: "title", "docente": "instructor", "contacto": "contact"}
-_VALUE_CHARS_MAX: Final = 3_000
+_VALUE_CHARS_MAX: Final = 10_000
 
 
 def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[PageRoute]:
