@@ -76,7 +76,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             "rooms/own_booking.html",
             **context,
             is_owner=is_owner,
-            status=state_key(booking),
+            booking_state=state_key(booking),
             # Later details were written by staff, for staff.
             note=dict(booking.at(0).requirements.details).get("note") if is_owner else None,
             timeline=timeline_entries(history, booking, person.owner, translations_for(request)),
