@@ -144,13 +144,13 @@ def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course
     url, application = lecturer.value("#enlace"), Client(site.url)
     assert lecturer.link("Open in my calendar app")["href"] == url.replace("http:", "webcal:")
     feed = application.get(url).text
-    assert feed.count("SUMMARY:") == feed.count(f"SUMMARY:{course.name}\r") == 2 * 17 - 1
+    assert feed.count("SUMMARY:") == feed.count(f"SUMMARY:{course.name}\r") == 2 * 14 - 1  # from today, without the break
     assert "@" not in feed
     open_next_meeting(lecturer)
     lecturer.click("Cancel this meeting")
     lecturer.goto("/")
     lecturer.click("Add to my calendar")
-    assert application.get(url).text.count("SUMMARY:") == 2 * 17 - 2
+    assert application.get(url).text.count("SUMMARY:") == 2 * 14 - 2
     lecturer.click("Replace the link")
     assert (application.get(url).status, application.get(lecturer.value("#enlace")).status) == (404, 200)
     assert site.browse("/sistema/accesos").response.status == 200
