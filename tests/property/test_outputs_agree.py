@@ -18,6 +18,7 @@ from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from es.machine import Accepted
 from nodes.rooms.principals import REQUESTER
+from ops.cluster.grants.model import FEED, AccessGrant, hash_secret, now_us
 from ops.services.export_rows import COLUMNS
 from ops.web.api.handler_context import ApiContext
 from ops.web.authentication import UserSessions
@@ -244,7 +245,9 @@ def check_personal_outputs(history, site, expected, account):
     own = {meeting for meeting in expected if meeting.name in names}
     sessions = UserSessions(site.config, site.directory)
     site.headers["cookie"] = f"aulario-http={sessions.sign_in(sessions.create_named_link(None, account, [REQUESTER]))}"
-    feed = site.get(sessions.grants.create_feed("person", account).path)
+    # Only a primary creates personal feeds, and none runs here.
+    sessions.grants.files.write(AccessGrant(FEED, hash_secret(account), account, now_us(), subject="person"))
+    feed = site.get(f"/calendario/{account}.ics")
     assert from_calendar(feed) == from_calendar(site.get("/mi-semana.ics")) == own
     shown = set()
     for week in range(7):
