@@ -87,7 +87,7 @@ MOVED: Final = {
     "nodes.imports.sections": "nodes.imports.courses.sections",
     "nodes.imports.single_date": "nodes.imports.times.single_date",
     "nodes.imports.table_detection": "nodes.imports.tables.table_detection",
-    "nodes.imports.term_parts": "nodes.imports.times.term_parts",
+    "nodes.imports.term_parts": "nodes.imports.values.summary",
     "nodes.imports.time_parser": "nodes.imports.times.time_parser",
     "nodes.imports.weekdays": "nodes.imports.times.weekdays",
     "nodes.keys.cluster_keys": "nodes.keys.key_management",

@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
+from nodes.imports.values.meanings import ValueMeaning
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.term_calendar import TermCalendar
+
+ANY_FACULTY: Final = -1
+"""The faculty id of rows that name none. They match the requests of every faculty."""
 
 
 class TermDetails(NamedTuple):
@@ -37,3 +41,5 @@ class ListOptions:
     details: TermDetails
     cross_listing: bool
     by_room: bool = False
+    meanings: Sequence[ValueMeaning] = ()
+    kept_meanings: Sequence[ValueMeaning] = ()

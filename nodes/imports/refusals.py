@@ -59,6 +59,8 @@ def diagnose_refusal(
     error.required_options = None
     if error.diagnostic.code == "nothing":
         return error
+    # The first rows need not have every value that has a meaning.
+    options = replace(options, meanings=(), kept_meanings=())
     tables, _ = select_tables(source, SECTIONS, options.sheets)
     table = next((table for table in tables if table.sheet == error.diagnostic.sheet), tables[0])
     table = table._replace(rows=table.rows[:_SAMPLE_ROWS])

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
@@ -15,12 +15,29 @@ from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.sections import is_room_name
 from nodes.imports.files.diagnostics import Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.request_rows import ACCOUNTS, CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
+from nodes.imports.list_options import ListOptions
+from nodes.imports.request_rows import (
+    ACCOUNTS,
+    CLASSROOMS,
+    CRN,
+    GROUP,
+    LABS,
+    NEEDS,
+    PREFERENCES,
+    ROW_ID,
+    ParsedRequestRow,
+    RequestRowParser,
+)
 from nodes.imports.tables.columns import BUILDING, LABELS, ROOM, cache_by_cells, cell_at
+from nodes.imports.tables.row_cleanup import with_cell
 from nodes.imports.tables.table_detection import DetectedTable
-from projections.rooms.domain.requirements import ANY
+from nodes.imports.times.meeting_rows import RowWeeksParser
+from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.planning.changed_meanings import source_key
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.row_dates import is_short_event
 
 _STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}
 
@@ -29,10 +46,17 @@ class RequestBuilder:
     """Build the requests of one table, in file order. `has_dates` says whether its weeks or dates are read."""
 
     def __init__(
-        self, table: DetectedTable, term: str, rooms: RoomFinder, notes: Diagnostics, *, has_dates: bool
+        self,
+        table: DetectedTable,
+        options: ListOptions,
+        rooms: RoomFinder,
+        row_parser: RequestRowParser,
+        *,
+        has_dates: bool,
     ) -> None:
         self._table, self._room_finder = table, rooms
-        self.ids = TransactionIds(term)
+        self._options, self._row_parser, notes = options, row_parser, row_parser.notes
+        self.ids = TransactionIds(options.term)
         self.enrollments = Enrollments(table, notes)
         self._enrollments_without_notes = Enrollments(table, Diagnostics())
         self._details_reader = DetailsReader(table, notes)
@@ -46,6 +70,7 @@ class RequestBuilder:
             if any(map(rooms.has_building, table.distinct_cells(index)))
             or not is_place_title(table.columns[index].title)
         ]
+        self.unknown_room_cells = set[str]()
         self._unknown_room = cache_by_cells([*self._building_columns, *self._room_columns], self._find_unknown_room)
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
         stated |= {f"details.{name}" for name in self._details_reader.names}
@@ -76,7 +101,35 @@ class RequestBuilder:
         if (accounts := self._accounts_reader.read(rows)) is not None:
             requirements, stated = requirements._replace(accounts=accounts), _with_accounts(stated)
         fit = None if requirements == ANY else requirements
-        return ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
+        request = ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
+        return self._with_meanings(request, rows) if any(any(row.meaning) for row in rows) else request
+
+    def _with_meanings(self, request: ImportedRequest, rows: Sequence[Row]) -> ImportedRequest:
+        """Record which meanings shaped a request, and which section its rows name without them."""
+        kinds, arguments, names, listed_weeks = set(), set[object](), set(), 0
+        for row in rows:
+            original = row
+            for index, cell in row.meaning.replaced_cells:
+                original = with_cell(original, index, cell)
+                kinds.add(MEANS_TEXT)
+                arguments.add(cell_at(row, index))
+            if row.meaning.needs_lab:
+                kinds.add(MEANS_LAB)
+            if row.meaning.week_limits:
+                kinds.add(MEANS_WEEKS)
+                arguments.update(row.meaning.week_limits)
+            name = section_name(self._row_parser.program(original), self._table.cell(original, GROUP))
+            names.add((self._row_parser.faculty_id(original), name))
+            listed_weeks |= self._weeks_parser.listed_weeks(row) if (request.fit or ANY).hours else 0
+        is_short = is_short_event(Requirements(weeks=listed_weeks))
+        return request._replace(
+            meanings=(*sorted(kinds), short_digest(str(sorted(map(str, arguments))))),
+            sources=tuple(sorted(source_key(faculty_id, name, is_short=is_short) for faculty_id, name in names)),
+        )
+
+    @cached_property
+    def _weeks_parser(self) -> RowWeeksParser:
+        return RowWeeksParser(self._table, self._options.first_day, self._options.details.calendar)
 
     def named_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the term's rooms that the rows name in room columns."""
@@ -91,6 +144,7 @@ class RequestBuilder:
     def _find_unknown_room(self, row: Row) -> str:
         if not any(is_room_name(cell_at(row, index)) for index in self._room_columns) or self.named_rooms([row]):
             return ""
+        self.unknown_room_cells.update(cell_at(row, index) for index in self._room_columns)
         return " ".join(filter(None, (cell_at(row, index) for index in (*self._building_columns, *self._room_columns))))
 
     def preferred_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:

@@ -10,6 +10,9 @@ from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import SourceRow
 from nodes.imports.tables.columns import Column
+from nodes.imports.values.meanings import ValueMeaning
+from nodes.imports.values.summary import ColumnValues
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -35,6 +38,9 @@ class RequestImport:
     ids to the term's rooms that the rows name. If a section's rows name different ones, `read_by_room` reads the file
     again with a request for each room. `unknown_rooms` has the named rooms that the term lacks, and `keeps_rooms` says
     whether the sections are to keep their named rooms.
+
+    `column_values` are the values that the preview shows, and `meanings` the ones in force. `skipped_faculty_ids` have
+    rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     """
 
     columns: Sequence[Column]
@@ -54,6 +60,15 @@ class RequestImport:
     unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
     keeps_rooms: bool = False
     clashes: frozenset[str] = frozenset()
+    column_values: Sequence[ColumnValues] = ()
+    meanings: Sequence[ValueMeaning] = ()
+    skipped_faculty_ids: frozenset[int | None] = frozenset()
+    answer_notes: Sequence[Diagnostic] = ()
+    answers_to_save: ImportAnswersSaved | None = None
+
+    @property
+    def row_errors(self) -> Sequence[Diagnostic]:
+        return [reason for row in self.skipped_rows for reason in row.reasons]
 
     @property
     def has_hours(self) -> bool:
@@ -77,7 +92,7 @@ class RequestImport:
         Transaction ids stay the same, except that a section that meets in several rooms becomes one request for each.
         """
         if self.read_by_room is not None:
-            by_room = self.read_by_room()
+            by_room = replace(self.read_by_room(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
             names = {
                 name
                 for _, request in self.combined_listings

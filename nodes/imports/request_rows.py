@@ -201,8 +201,12 @@ class RequestRowParser:
             self._parse_counts(row, problems)
         if classrooms is None:
             classrooms = 0 if labs else 1
-        if fault or faculty_id is None or -1 in counts:
+        if row.meaning.new_value:
+            problems.add("new_value", *row.meaning.new_value, rows=[row])
+        if fault or faculty_id is None or -1 in counts or row.meaning.new_value:
             return None
+        if row.meaning.needs_lab:
+            classrooms, labs = 0, labs or classrooms
         if not classrooms and not labs:
             self.notes.add("no_rooms", rows=[row])
             return None

@@ -48,6 +48,7 @@ from nodes.imports.tables.table_detection import DetectedTable, find_table
 from nodes.imports.times.meeting_rows import RowTimesParser
 from nodes.imports.times.schedule_columns import find_ignored_times
 from nodes.imports.times.weekday_columns import require_whole_week
+from nodes.imports.values.column_meanings import with_meanings
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""
@@ -71,6 +72,8 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
     if not has_hours and not is_explicit and (ignored_times := find_ignored_times(table)):
         # Each row would get its rooms for the whole week.
         raise InvalidImportFile(Diagnostic("passed_times", ignored_times), _add_section_columns(table, sections))
+    if not has_hours and any(row.meaning.week_limits for row in table.rows):
+        raise InvalidImportFile(Diagnostic("weeks_without_times"))
     table = drop_hidden_and_join_merged(replace_room_names_with_counts(table))
     if options.faculty_id is not None or table.column_index(FACULTY) is not None:  # else each sheet is a faculty
         table = without_rows_of_copied_sheets(table, merges_sections=has_hours and not options.apart)
@@ -94,6 +97,7 @@ def _table_without_times(source: DecodedFile, sections: DetectedTable | None, op
         ):
             raise
         raise _no_times_error(sections) from None  # the header was recognized, so blame the cells
+    table = with_meanings(table, options)
     if sections is None:
         return table
     if options.columns is not None:

@@ -15,7 +15,7 @@ from nodes.imports.courses.cross_listing import SectionGroup, build_combined_req
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.courses.overlapping_rows import merge_overlaps
 from nodes.imports.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
-from nodes.imports.courses.roomless_rows import rows_that_need_rooms, warn_of_online_rows
+from nodes.imports.courses.roomless_rows import rows_that_need_rooms
 from nodes.imports.courses.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.courses.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
@@ -42,7 +42,11 @@ from nodes.imports.times.date_columns import unused_date_warnings
 from nodes.imports.times.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.times.row_dates import RowDates
 from nodes.imports.times.schedule_columns import unused_days, unused_times
-from nodes.imports.times.term_parts import warn_of_term_parts
+from nodes.imports.values.column_meanings import without_skipped_rows
+from nodes.imports.values.kept_answers import read_with_answers
+from nodes.imports.values.meanings import Answers
+from nodes.imports.values.summary import summarize_values
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import listed_section_names
@@ -65,6 +69,8 @@ def read_requests(
     details: TermDetails | None = None,
     cross_listing: bool = True,
     duration: int | None = None,
+    answers: Answers | None = None,
+    saved_answers: Sequence[ImportAnswersSaved] | None = None,
 ) -> RequestImport:
     """Read requests from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of requests.
 
@@ -77,6 +83,8 @@ def read_requests(
     details: What is known about the term. Cross-listed sections that already share a request are combined again.
     cross_listing: Whether to look for cross-listed sections.
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
+    answers: What the user says that values mean.
+    saved_answers: The answers of earlier imports, or None if the log cannot keep any.
     """
     details = details or TermDetails()
     if details.calendar is not None:
@@ -87,6 +95,13 @@ def read_requests(
         term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing
     )
     source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
+    read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
+    return read_with_answers(source, options, answers or Answers(), saved_answers, read)
+
+
+def _read_with_advice(
+    source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
+) -> RequestImport:
     try:
         result = _read_source(source, options, previous_rooms)
     except InvalidImportFile as error:
@@ -100,7 +115,8 @@ def read_requests(
 def _read_source(
     source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
 ) -> RequestImport:
-    table, has_hours = find_request_table(source, options)
+    whole_table, has_hours = find_request_table(source, options)
+    table = without_skipped_rows(whole_table)
     row_parser = RequestRowParser(table, options.faculties, options.faculty_id)
     row_parser.notes.extend(unused_date_warnings(table))
     problems = Diagnostics()
@@ -109,7 +125,7 @@ def _read_source(
     times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
     has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
     room_finder = RoomFinder(options.details.catalog)
-    builder = RequestBuilder(table, options.term, room_finder, row_parser.notes, has_dates=has_dates)
+    builder = RequestBuilder(table, options, room_finder, row_parser, has_dates=has_dates)
     rows = rows_that_need_rooms(table, room_finder, row_parser.notes)
     if table.rows and not rows:
         raise InvalidImportFile(Diagnostic("all_roomless"))
@@ -127,7 +143,6 @@ def _read_source(
     if not records and not left_out and not problems.all():
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated_rows(records, row_parser.notes)
-    warn_of_online_rows(table, [row for record in records for row in record.rows], room_finder, row_parser.notes)
 
     built = _build_requests(table, records, builder, previous_rooms, has_hours=has_hours)
     result = replace(
@@ -136,7 +151,11 @@ def _read_source(
         problems=problems.all(),
         skipped_rows=left_out,
         unknown_faculties=row_parser.unknown_faculties,
+        meanings=list(table.meanings.all()) if table.meanings else (),
+        skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
     )
+    errors = [*result.problems, *result.row_errors]
+    result = replace(result, column_values=summarize_values(table, errors, builder.unknown_room_cells))
     if result.room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
         read_by_room = partial(_read_source, source, replace(options, by_room=True), previous_rooms)
         if not names.isdisjoint(options.details.divided_sections):  # an earlier import kept their rooms
@@ -226,20 +245,16 @@ def _parse_sections(
             released_times = RowTimesParser(released_table, first_day, options.duration, calendar)
         released_sections, _ = read(released_table, released_rows, released_times, weeks_parser, parser)
         sections = with_older_release_ids(sections, released_sections, builder)
-    weekly_rows = [section.first_row for section in sections if not (section.parsed_row.requirements or ANY).weeks]
-    warn_of_term_parts(table, [row for row in weekly_rows if not times_parser.dates(row)], row_parser.notes)
     term_start = str(first_day or "") if calendar is None else ""
     calendar = week_numbering_calendar(Requirements(term_start=term_start), calendar)
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
     weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
-    schedule_of = cache_by_cells(
-        [*times_parser.indexes, *table.column_indexes(WEEKS)],
-        lambda row: _parse_row_schedule(row, times_parser, weeks_parser),
-    )
+    parse_schedule = partial(_parse_row_schedule, times_parser=times_parser, weeks_parser=weeks_parser)
+    schedule_of = cache_by_cells([*times_parser.indexes, *table.column_indexes(WEEKS)], parse_schedule)
     dated_sections = []
     for section in sections:
         requirements = section.parsed_row.requirements or ANY
-        schedules = tuple(map(schedule_of, section.rows))
+        schedules = tuple(parse_schedule(row) if row.meaning.week_limits else schedule_of(row) for row in section.rows)
         has_term_start = term_start and any(map(times_parser.dates, section.rows))
         times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
         times, is_exact = exact_dates(times, schedules)

@@ -10,7 +10,7 @@ from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, PlacementsRequest, ReleaseRequest, ServerRequest
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.rooms.commands import Answer, Reserve
-from projections.rooms.directory.events import ImportStarted
+from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.events import OPERATOR_ACTOR, is_operator
@@ -38,6 +38,8 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
         PROGRAMS: {"program": NOTHING},
     },
 )
+
+_IMPORT_CHANGES = ImportStarted, ImportAnswersSaved
 
 
 def acting_principal(peer: Principal, request: ServerRequest) -> Principal:
@@ -96,7 +98,7 @@ def _why_not_permitted(peer: Principal, request: ServerRequest, faculty_id: int 
         return None
     if isinstance(request, DirectoryRequest):
         change = request.change
-        is_own = isinstance(change, ImportStarted) and set(map(str, change.faculty_ids)) == {peer.name}
+        is_own = isinstance(change, _IMPORT_CHANGES) and set(map(str, change.faculty_ids)) == {peer.name}
         if peer.kind == "faculty" and not is_own:
             return f"the key of faculty {peer.name} may not change the directory, except to start an import of its own"
         return None

@@ -19,7 +19,7 @@ KINDS: Final = {
     "rejected": ("Rejected",),
     "released": ("Released", "Reinstated"),
     "corrected": ("Corrected",),
-    "imports": ("ImportStarted",),
+    "imports": ("ImportStarted", "ImportAnswersSaved"),
     "terms": (
         "CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "TermRulesSet", "Corrected", "TermClosed",
         "CurrentTermChosen",

@@ -87,6 +87,7 @@ class DirectoryOperations:
         yield events.GrantCreated(feed)
         yield events.GrantsRevoked((token.id,), "revoked")
         yield events.FormatLevelRaised(NEWEST_LEVEL)
+        yield events.ImportAnswersSaved("header", (FACULTY,), "program,-", (("Type", f"type {number}", "lab"),))
         position = events.MailPositionSaved("replayed", "a", 300_000, number, number, "owner:eva", ("owner:ana",))
         yield position
         yield position._replace(deferred=(), is_finished=True)

@@ -18,6 +18,7 @@ from projections.rooms.directory.events import (
     AllBindingsCleared,
     BindingCleared,
     FormatLevelRaised,
+    ImportAnswersSaved,
     ImportStarted,
     PersonRemoved,
     RolesAssigned,
@@ -53,6 +54,9 @@ def add_third_level_history(driver):
         do(Reserve(name, 1, "F1", 1, "P1", TERM, 1, 0, fit=requirements, accept=True))
     amend("by hand", 11, ROOT)
     amend("by both", 11, ROOT)
+    answers = ImportAnswersSaved("a1" * 16, (1, 2), "program,-,hours", (("Tipo", "taller", "lab"),))
+    do(ChangeDirectory("answers", answers, OPERATOR))
+    do(ChangeDirectory("drop answers", ImportAnswersSaved(answers.header, (2,)), OPERATOR))
     do(ChangeDirectory("import", ImportStarted("import 3", TERM, (1,)), OPERATOR), IMPORTED)
     amend("by both", 12, IMPORTED)
     released_seq = do(Release("by undo", 1, OPERATOR, "not in the list", by_import=True), IMPORTED)

@@ -11,7 +11,7 @@ from nodes.imports.ambiguous_columns import building_columns, is_place_title, ro
 from nodes.imports.courses.named_rooms import RoomFinder
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.files.tables import Row
-from nodes.imports.request_rows import EXAM_WORDS, NOTE
+from nodes.imports.request_rows import NOTE
 from nodes.imports.tables.cells import means_no, word_set, words_in
 from nodes.imports.tables.columns import BUILDING, IGNORED, ROOM, cache_by_cells, cell_at, truncate_for_message
 from nodes.imports.tables.table_detection import DetectedTable
@@ -36,17 +36,8 @@ _IS_CANCELLED: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )?(?:{_CANCELLED})(?: 
 _IS_ONLINE: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )*(?:{_ONLINE})(?: (?:{_QUALIFIERS}|{_ONLINE}))*")
 _ACTIVITIES: Final = r"lecture|lec|discussion|lab|laboratory|seminar|tutorial|recitation|workshop|teoria|taller"
 _IS_ONLINE_ACTIVITY: Final = re.compile(rf"on ?line(?: (?:{_ACTIVITIES}))+|(?:(?:{_ACTIVITIES}) )+on ?line")
-_MENTIONS_ONLINE: Final = re.compile(r"(?:\w+ ){0,2}(?:on ?line|async(?:hronous)?|en linea)(?: \w+){0,3}")
-_IS_PARTLY_ONLINE: Final = re.compile(r"\b(?:hybrid|hibrid[oa]|blended|partial(?:ly)?|partly|not?|person|presencial)\b")
 _IS_EQUIPMENT: Final = re.compile(r"internet|web|zoom|(?!no ).*\b(?:room|aula|sala|salon)\b.*")
 """In a note, `Internet` or `Zoom room` may describe the room that the section needs."""
-
-_ONLINE_HINT: Final = re.compile(
-    r"onl|l[ií](?:n|gn)e|virtu|remot|dist[aâ]n|ead|web|internet|zoom|as[yií]nc", re.IGNORECASE
-)
-"""A quick test, which spares normalizing every cell of a file."""
-
-_LABEL_CHARS_MAX: Final = 60
 
 _HAS_NO_TIME: Final = re.compile(rf"\b(?:{_UNDECIDED}|{_ONLINE}|{_CANCELLED})\b")
 _IS_UNDECIDED: Final = re.compile(_UNDECIDED)
@@ -79,26 +70,6 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
         else:
             rows.append(row)
     return rows
-
-
-def warn_of_online_rows(table: DetectedTable, rows: Sequence[Row], rooms: RoomFinder, notes: Diagnostics) -> None:
-    """Warn of those `rows` that get a room although a column that is not used seems to call them online."""
-    clues = _RoomlessClues(table, rooms)
-    for index in table.unused_column_indexes():
-        if not word_set(EXAM_WORDS).isdisjoint(words_in(table.columns[index].title)):
-            continue
-        cells = {cell for cell in table.distinct_cells(index) if _may_mean_online(cell)}
-        if cells and (online := [row for row in rows if cell_at(row, index) in cells and not clues.names_room(row)]):
-            notes.add("unused_online", table.title(index), cell_at(online[0], index), rows=online)
-
-
-def _may_mean_online(cell: str) -> bool:
-    if len(cell) > _LABEL_CHARS_MAX or not _ONLINE_HINT.search(cell):
-        return False
-    words = _normalized_words(cell)
-    return bool(
-        _IS_ONLINE.fullmatch(words) or (_MENTIONS_ONLINE.fullmatch(words) and not _IS_PARTLY_ONLINE.search(words))
-    )
 
 
 class _RoomlessClues:
@@ -134,7 +105,7 @@ class _RoomlessClues:
             if _IS_CANCELLED.fullmatch(text):
                 return Diagnostic("cancelled", (self._table.title(index),))
         # An online class may still be taught from a room, and a real room may be called `Aula Virtual`.
-        if self.names_room(row):
+        if any(self._names_real_room(row, index) for index in self._room_columns):
             return None
         for index, text in texts.items():
             if index in (*self._note_columns, *self._type_columns) and _IS_EQUIPMENT.fullmatch(text):
@@ -142,9 +113,6 @@ class _RoomlessClues:
             if _IS_ONLINE.fullmatch(text) or _IS_ONLINE_ACTIVITY.fullmatch(text):
                 return Diagnostic("online", (self._table.title(index), truncate_for_message(cell_at(row, index))))
         return None
-
-    def names_room(self, row: Row) -> bool:
-        return any(self._names_real_room(row, index) for index in self._room_columns)
 
     def _names_real_room(self, row: Row, index: int) -> bool:
         cell = cell_at(row, index)

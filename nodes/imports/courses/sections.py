@@ -31,6 +31,7 @@ from nodes.imports.times.date_columns import detect_date_columns
 from nodes.imports.times.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
 from nodes.imports.times.time_parser import TimeParseError
+from nodes.imports.values.column_meanings import with_meanings
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
@@ -93,6 +94,7 @@ def find_section_table(source: DecodedFile, options: ListOptions) -> DetectedTab
         if {HOURS, DAYS, FROM, *WEEKDAYS}.isdisjoint((error.columns or "").split(",")):
             return None
         raise
+    table = with_meanings(table, options)
     if options.columns is None:
         table = resolve_ambiguous_columns(table)
     table = detect_date_columns(mark_named_extra_columns(table), options.details.time_zone)
@@ -177,6 +179,7 @@ def _group_duplicates(
     groups: dict[tuple[object, ...], list[Row]] = {}
     for row in rows:
         key: list[object] = [cell_at(row, index) for index in used]
+        key += [row.meaning.new_value, row.meaning.needs_lab, row.meaning.week_limits]
         try:  # the same times may be spelled differently
             key += [times_parser.hours(row), *times_parser.dates(row)]
         except TimeParseError:

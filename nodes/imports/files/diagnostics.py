@@ -36,8 +36,6 @@ SENTENCES: Final[Mapping[str, str]] = {
     "other_sheet_row": "skipped: repeats a row of another sheet",
     "nameless_meeting": "these times are not booked: if they belong to the row above, repeat its course and section",
     "unused_days": "column {0} has days ({1}) that are not booked",
-    "unused_online": "column {0} says {1}, but a room is booked: if none is needed, delete the row or write Online "
-                     "as its room",
     "similar_sheets": "other sheets have the same columns but are not read: {0}",
     "merged_courses": "combined into one section, although these rows differ in ignored columns that may identify a "
                       "course: {0}",
@@ -59,8 +57,6 @@ SENTENCES: Final[Mapping[str, str]] = {
                    "contains the separator",
     "weekly_row": "no date, unlike other rows: booked for every week",
     "parallel_rows": "overlaps another row of its section, which therefore gets two rooms at once",
-    "term_part": "column {0} seems to name a part of the term ({1}), but every week is booked: add a column with "
-                 "weeks or dates",
     "many_dates": "more than two dates: booked for every week from the first to the last",
     "offset_ignored": "UTC offsets are ignored and times are read as written, because no time_zone is configured",
     # Notes
@@ -155,6 +151,23 @@ SENTENCES: Final[Mapping[str, str]] = {
     "same_time": "two of these meetings overlap",
     "unclear_group": "another row of this group is unclear",
     "many_meetings": "more than {0} meetings a week",
+    # Meanings of values
+    "absent_column": "the file has no column {0}; use one of {1}",
+    "absent_value": "column {0} has no value {1}; use one of {2}",
+    "all_skipped": "the meanings skip every row, so there is nothing to book",
+    "weeks_without_times": "a value cannot mean weeks in a list without meeting times; add a column with hours",
+    "many_meanings": "the columns with meanings have more than {0} values or {1} kB; give all their other values (*) "
+                     "one meaning, such as nothing",
+    "new_value": "{1} has no meaning yet in column {0}: say what it means",
+    "no_common_week": "the row's weeks or dates are outside the weeks that its values mean: correct either",
+    "skipped_value": "skipped: column {0} says {1}",
+    "kept_meanings": "using the meanings kept from an earlier import for {0}",
+    "kept_columns": "using the columns kept from an earlier import",
+    "other_header": "the meanings kept for {0} are not used, because this list has another header: give them again",
+    "saves_answers": "these answers will be kept for the next list with this header and these faculties",
+    "drops_answers": "the answers kept for this header and these faculties will be dropped",
+    "answers_not_kept": "these answers cannot be kept without a finished upgrade and a log on this machine: give them"
+                        " again with the next list",
     # Errors in the room catalog
     "contradiction": "room {0} is listed more than once with conflicting values",
     "room": "{0}",
@@ -166,7 +179,7 @@ WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
-    "parallel_rows", "term_part", "extra_cells", "far_cells", "other_sheet_row", "unused_days", "unused_online",
+    "parallel_rows", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""

@@ -100,6 +100,21 @@ def decode_windows_1252(data: bytes) -> str | None:
     return text if confidence.get(WESTERN, 0) >= _CONFIDENCE_RATIO_MIN * max(confidence.values()) else None
 
 
+class RowMeaning(NamedTuple):
+    """What the meanings of its values do to a row.
+
+    skipped_by, new_value: The column and the value that skip the row, or that have no meaning yet.
+    week_limits: Bit sets of weeks. The row meets only in the weeks that all of them have.
+    replaced_cells: The index and the original text of each cell that is read as other text.
+    """
+
+    skipped_by: tuple[str, ...] = ()
+    new_value: tuple[str, ...] = ()
+    needs_lab: bool = False
+    week_limits: tuple[int, ...] = ()
+    replaced_cells: tuple[tuple[int, str], ...] = ()
+
+
 class Row(NamedTuple):
     """A non-empty row and the line on which it starts.
 
@@ -121,6 +136,7 @@ class Row(NamedTuple):
     merged_columns: Sequence[int] = ()
     continuation_lines: tuple[int, ...] = ()
     file_columns: Mapping[int, int] = MappingProxyType({})
+    meaning: RowMeaning = RowMeaning()
 
     def address(self, column: int) -> str:
         """Return a cell's address as a spreadsheet shows it, such as `B3`."""

@@ -373,15 +373,25 @@ class RowWeeksParser:
         self._columns, self._calendar = table.column_indexes(WEEKS), calendar
         self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
         self._dates = RowDates(table, first_day, calendar) if first_day else None
-        self.weeks = cache_by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
+        self.listed_weeks = cache_by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
         self._week_one_ordinal = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
 
-    def _weeks(self, row: Row) -> Weeks:
+    def weeks(self, row: Row) -> Weeks:
         """Return a row's weeks as a bit set (0 means every week), or raise `TimeParseError`."""
+        weeks = self.listed_weeks(row)
+        for limit in row.meaning.week_limits:
+            weeks = (weeks or limit) & limit
+            if not weeks:
+                raise TimeParseError("no_common_week")
+            if len(week_ranges(weeks)) > WEEK_TEXTS_MAX:
+                raise TimeParseError("many_weeks", str(WEEK_TEXTS_MAX))
+        return weeks
+
+    def _weeks(self, row: Row) -> Weeks:
         weeks: Weeks = 0
         for index in self._columns:
             if not is_placeholder(cell := cell_at(row, index)):
-                weeks |= _parse_weeks(cell)
+                weeks |= parse_weeks(cell)
         if dates := self._dates.dates(row) if self._dates else {}:
             first, last = min(dates), max(dates)
             if self._calendar and (last < self._calendar.first or first > self._calendar.last):
@@ -412,7 +422,7 @@ class RowWeeksParser:
         return number
 
 
-def _parse_weeks(cell: str) -> Weeks:
+def parse_weeks(cell: str) -> Weeks:
     """Parse weeks such as `1-7`, `1,3,5` or `Semanas 1 a 7 y 9`, or raise `TimeParseError`."""
     text = _WORDS.sub("", _DASHES.sub("-", fold_for_search(cell))).strip()
     numbers: list[int] = []

@@ -184,7 +184,7 @@ class WeekdayParser:
                 raise TimeParseError("mixed_codes", word, self._refused_codes[word][0])
             raise TimeParseError("no_day", word)
         if any(_UNCLEAR_M in days for days in meanings):
-            raise TimeParseError("unclear_m")
+            raise TimeParseError("unclear_m", word)
         if len(meanings) > 1:
             raise TimeParseError(
                 "unclear_day", word, " / ".join("+".join(DAYS[day] for day in days) for days in meanings)

@@ -36,6 +36,7 @@ from projections.rooms.directory.grants import (
     Grant,
     grant_id_of,
 )
+from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, are_within_limits
 from projections.rooms.domain.accounts import ACCOUNT_RULE, is_account
 from projections.rooms.domain.limits import Quotas
 
@@ -75,6 +76,24 @@ def _read_role(value: Any) -> str:
 _ACCOUNT: Final = Field(
     "cuenta", "account", validated_type("text", ACCOUNT_RULE, lambda value: type(value) is str and is_account(value))
 )
+
+
+def _read_meaning(value: Any) -> tuple[str, ...]:
+    if type(value) is not list or len(value) != 3:
+        raise ValueError("must be a list of a column, a value and a meaning")
+    return tuple(map(TEXT.read, value))
+
+
+def _check_answers(answers: events.ImportAnswersSaved, _fields: Mapping[str, Any]) -> None:
+    if not are_within_limits(answers):
+        raise FieldError("valores", f"must have at most {ANSWERS_BYTES_MAX} bytes, together with columnas")
+
+
+_FACULTY_IDS: Final = FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)
+_COLUMNS: Final = validated_type(
+    "text", "must be printable text", lambda value: type(value) is str and value.isprintable()
+)
+_MEANINGS: Final = FieldType(list_reader(_read_meaning, "value", 0, MEANINGS_MAX), lambda rows: list(map(list, rows)))
 _GRANT_ID: Final = _hex_type(ID_LENGTH)
 _HASH: Final = _hex_type(64)
 _KIND: Final = validated_type("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
@@ -138,8 +157,17 @@ _CHANGES: Final = (
         "importar",
         Field("lista", "import_id", NAME),
         Field("semester", "term", NAME),
-        Field("facultades", "faculty_ids", FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)),
+        Field("facultades", "faculty_ids", _FACULTY_IDS),
         Field("huella", "digest", NAME, ""),
+    ),
+    declare_message(
+        events.ImportAnswersSaved,
+        "respuestas",
+        Field("encabezado", "header", NAME),
+        Field("facultades", "faculty_ids", _FACULTY_IDS),
+        Field("columnas", "columns", _COLUMNS, ""),
+        Field("valores", "meanings", _MEANINGS, ()),
+        rule=_check_answers,
     ),
     declare_message(
         events.MailPositionSaved,

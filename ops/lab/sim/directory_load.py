@@ -151,6 +151,8 @@ class DirectoryLoad(RoomsLoad):
             yield build_change_command(events.CurrentTermChosen(self.terms[-1]))
             import_id = f"import-{next(self._request_ids)}"
             yield build_change_command(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,), "digest"))
+            meanings = (("Type", f"type {number}", "lab"),)
+            yield build_change_command(events.ImportAnswersSaved("header", (ADDED_FACULTY,), "", meanings))
             person = Attribution(link.name, LINK, link.id, import_id, role=role)
             request = Reserve(
                 f"web-{next(self._request_ids)}", ADDED_FACULTY, "", 0, f"course {number}", "", 1, 0, accept=True

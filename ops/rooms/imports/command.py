@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from nodes.imports.values.meanings import ValueMeaning, parse_value_option
 from ops.rooms.imports.file_options import FileOptions
 from ops.terminal.confirmation import yes_option
 from ops.terminal.options import (
@@ -22,6 +23,13 @@ from ops.terminal.options import (
 from ops.terminal.output import JSON, TABLE, output_option
 
 
+def _parse_value(text: str) -> ValueMeaning:
+    try:
+        return parse_value_option(text)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
 @click.command("import")
 @click.argument("file", type=FILE_THERE)
 @cluster_options
@@ -30,6 +38,17 @@ from ops.terminal.output import JSON, TABLE, output_option
 @click.option("--from", "first", type=DATE, metavar="DATE", help="The term's first day, if it has none.")
 @click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
 @columns_option
+@click.option("--keep-columns", is_flag=True, help="Use these --columns for later lists too.")
+@click.option(
+    "--value",
+    "meanings",
+    type=_parse_value,
+    multiple=True,
+    metavar="COLUMN:VALUE=MEANING",
+    help="Say what a value means. May be repeated.",
+)
+@click.option("--forget-answers", is_flag=True, help="Drop the kept meanings and columns.")
+@click.option("--show-all", is_flag=True, help="List values and unclear rows in full.")
 @sheet_option
 @duration_option
 @click.option("--again", is_flag=True, help="Resubmit rows that got no rooms before.")
@@ -74,6 +93,9 @@ def import_file(
     The rooms of sections with hours are planned together. Every section that would get a room in file order gets one,
     and the plan adds as many others as it can. --move needs an operator's key; the preview shows every move.
 
+    A value can mean nothing, skip (the row), lab, weeks:1,3,5 or text:OTHER. The value * stands for all others.
+    Meanings are kept for the next list with the same header and faculties.
+
     --add-faculties adds the file's unknown faculties to the cluster. They have no process or key of their own, so
     adding them and booking for them need an operator's key.
 
@@ -84,6 +106,7 @@ def import_file(
     Examples:
       aulario import requests.xlsx --term 2026-1
       aulario import courses.csv --faculty 1 --yes
+      aulario import courses.csv --value "Type:Workshop=lab"
       aulario import courses.csv --faculty 1 --release-missing --move
     """
     from ops.rooms.imports.request_file import import_request_file  # slow, and `aulario request` loads this module

@@ -3,6 +3,8 @@
 from datetime import datetime
 from typing import NamedTuple
 
+from nodes.imports.values.meanings import ValueMeaning
+
 
 class FileOptions(NamedTuple):
     """How to read and plan a file. `replaces` is as in `ImportOptions`."""
@@ -25,3 +27,7 @@ class FileOptions(NamedTuple):
     add_faculties: bool
     confirmed_faculties: tuple[str, ...]
     yes: bool
+    meanings: tuple[ValueMeaning, ...]
+    keep_columns: bool
+    forget_answers: bool
+    show_all: bool

@@ -18,6 +18,7 @@ from nodes.imports.advice import suggest_columns
 from nodes.imports.courses.sections import SkippedRow
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
+from nodes.imports.values.meanings import Answers
 from nodes.rooms.catalog_file import create_configured_machine
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
@@ -40,7 +41,8 @@ from ops.rooms.imports.import_output import (
     print_room_plan,
     print_section_list_changes,
 )
-from ops.rooms.options.import_files import print_column_mapping, print_diagnostics, read_import_file
+from ops.rooms.imports.value_output import print_answer_notes, print_value_summary
+from ops.rooms.options.import_files import print_column_mapping, read_import_file
 from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.services.imports.bulk_submit import (
     BulkSubmission,
@@ -54,6 +56,7 @@ from ops.services.imports.import_sending import overlaps_other_import, send_impo
 from ops.services.imports.preview_mismatches import MismatchCause, find_mismatch_cause
 from ops.services.imports.term_for_import import (
     read_import_history,
+    saved_answers,
     sections_corrected_since_preview,
     stored_receipts,
     term_details,
@@ -70,6 +73,7 @@ from ops.terminal.wrapping import echo
 from ops.text.import_plans import section_name, unrelated_list_warning
 from ops.text.room_ranges import abbreviate_room_ids, room_list
 from ops.text.translations import get_translations
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -88,6 +92,9 @@ _SAME_FOR_ALL: Final = ("classrooms", "labs", "current")
 """Columns omitted from the preview of a section file in which every row requests exactly one classroom."""
 
 _LISTED_DATES_MAX: Final = 3
+_LISTED_UNCLEAR_ROWS_MAX: Final = 12
+
+_SavedAnswers = Sequence[ImportAnswersSaved] | None
 
 _SAY: Final = get_translations(LANGUAGE)
 
@@ -101,6 +108,8 @@ def import_request_file(
     """
     if options.in_order and (options.ignore_order or options.move):
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
+    if options.keep_columns and not options.columns:
+        raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config, assume_yes = current_configuration(cluster), options.yes
     if term is None and (warning := ignored_term_warning(config, cluster.cluster_flag)):
@@ -109,8 +118,8 @@ def import_request_file(
     new_faculties = FacultiesToAdd(
         cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=assume_yes
     )
-    details, history = _read_term_and_import_history(target)
-    parsed_file = _read_request_file(file, target.term, faculty_id, details, options, new_faculties)
+    details, history, saved = _read_term_and_import_history(target)
+    parsed_file = _read_request_file(file, target.term, faculty_id, details, saved, options, new_faculties)
     target = target._replace(config=new_faculties.config)
     sender = Sender.for_command(target.config)
     context = ListContext(history, unreadable_row_sections(parsed_file), is_operator=sender.caller.operator is not None)
@@ -121,12 +130,13 @@ def import_request_file(
     if mismatch:
         echo(f"warning: {mismatch}", err=True)
     if output != JSON:
-        _print_preview(file, parsed_file, preview, target.config.faculty_names(), keeps_rooms=options.keep_rooms)
+        _print_preview(file, parsed_file, preview, target.config.faculty_names(), options)
     elif preview is not None:
         _print_changes_to_stderr(parsed_file, preview)
+    print_answer_notes(parsed_file)
     new_faculties.print_offer()
     _require_sendable_file(file, parsed_file, preview)
-    if preview is None or preview.rows_to_send or preview.withdrawn_bookings:
+    if preview is None or preview.rows_to_send or preview.withdrawn_bookings or parsed_file.answers_to_save:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
         description = _describe_what_will_be_sent(parsed_file, preview, target.term)
@@ -149,6 +159,7 @@ def _read_request_file(
     term: str,
     faculty_id: int | None,
     details: TermDetails,
+    saved: _SavedAnswers,
     options: FileOptions,
     new_faculties: FacultiesToAdd,
 ) -> RequestImport:
@@ -162,6 +173,8 @@ def _read_request_file(
         first_day=options.first and options.first.date(),
         details=details,
         duration=options.duration,
+        answers=Answers(options.meanings, options.keep_columns, options.forget_answers),
+        saved_answers=saved,
     )
 
     def suggest(data: bytes, result: RequestImport, warning: Diagnostic) -> str | None:
@@ -190,7 +203,8 @@ def _describe_what_will_be_sent(parsed_file: RequestImport, preview: ListPreview
     """Describe what would be sent, for the confirmation prompt."""
     requests = format_count(len(parsed_file.requests if preview is None else preview.rows_to_send), "request")
     consequences = _summarize_preview(preview) if parsed_file.has_hours else ""
-    return f"{requests} for term {printable_text(term)}{consequences}"
+    answers = "the answers and " if parsed_file.answers_to_save else ""
+    return f"{answers}{requests} for term {printable_text(term)}{consequences}"
 
 
 def _build_import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:
@@ -228,9 +242,10 @@ def _require_current_preview(preview: ListPreview, target: ImportTarget) -> None
         raise CommandExit(message, REFUSED)
 
 
-def _read_term_and_import_history(target: ImportTarget) -> tuple[TermDetails, ImportHistory]:
-    def read_from_history(history: RequestHistory | None) -> tuple[TermDetails, ImportHistory]:
-        return term_details(history, target.config, target.term), read_import_history(history, target.term)
+def _read_term_and_import_history(target: ImportTarget) -> tuple[TermDetails, ImportHistory, _SavedAnswers]:
+    def read_from_history(history: RequestHistory | None) -> tuple[TermDetails, ImportHistory, _SavedAnswers]:
+        details = term_details(history, target.config, target.term)
+        return details, read_import_history(history, target.term), saved_answers(history)
 
     try:
         return query_current_log(target.cluster, RequestHistory(), read_from_history)
@@ -267,6 +282,7 @@ class _Terminal:
             if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
                 raise
             echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
+            echo("answers kept by earlier imports cannot be read either; give them with --value", err=True)
             return None
 
     def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
@@ -337,6 +353,7 @@ def _send_import_and_report(terminal: _Terminal, preview: ListPreview | None, ou
         operator=OPERATOR,
         pauses_on_mismatch=not terminal.skips_confirmation or bool(preview and (preview.plan or preview.planned_rooms)),
         progress=lambda sent_count: terminal.progress_line.show(f"Sent {sent_count} of {submission.total}"),
+        answers=parsed_file.answers_to_save,
     )
     send_import(submission, terminal, is_unattended=terminal.skips_confirmation)
     report = ImportReport(parsed_file, preview, _SAY, submission)
@@ -344,6 +361,8 @@ def _send_import_and_report(terminal: _Terminal, preview: ListPreview | None, ou
         print_json_results(report, _read_stored_receipts(submission.preview, terminal.target))
     else:
         print_results(report, submission, time.monotonic() - start_s)
+    if submission.unsaved_answers and not submission.is_halted:
+        echo("could not keep the answers with a program's key; give them again with the next list", err=True)
     if terminal.mismatch_count:
         echo(f"{format_count(terminal.mismatch_count, 'request')} did not get the previewed result", err=True)
     if submission.import_id:
@@ -387,8 +406,7 @@ def _print_preview(
     parsed_file: RequestImport,
     preview: ListPreview | None,
     faculties: Mapping[int, str],
-    *,
-    keeps_rooms: bool,
+    options: FileOptions,
 ) -> None:
     report = ImportReport(parsed_file, preview, _SAY)
     echo(f"{file}: {format_count(len(parsed_file.requests), 'request')}")
@@ -397,15 +415,18 @@ def _print_preview(
         if parsed_file.has_hours:
             print_room_plan(report, preview)
     print_combined_sections(report.newly_combined_classes)
-    print_import_suggestions(parsed_file, offers_rooms=not keeps_rooms and report.would_keeping_rooms_matter)
+    print_import_suggestions(parsed_file, offers_rooms=not options.keep_rooms and report.would_keeping_rooms_matter)
     print_column_mapping(parsed_file.columns)
-    if parsed_file.skipped_rows:
+    lists_unclear_rows = options.show_all or len(parsed_file.skipped_rows) <= _LISTED_UNCLEAR_ROWS_MAX
+    if not lists_unclear_rows:
+        echo(f"{len(parsed_file.skipped_rows)} rows left out, for the reasons below; --show-all lists them")
+    elif parsed_file.skipped_rows:
         echo(f"{format_count(len(parsed_file.skipped_rows), 'row')} left out:")
         rows = list(map(_skipped_row, parsed_file.skipped_rows, report.unreadable_rows))
         kept = ["keeps"] if any(row.rooms for row in report.unreadable_rows) else []
         print_table(rows, ("line", "program", "group", "hours", *kept, "why"))
     _print_requests(parsed_file, report, preview, faculties)
-    print_diagnostics(parsed_file.notes, parsed_file.problems)
+    print_value_summary(parsed_file, () if lists_unclear_rows else parsed_file.row_errors, shows_all=options.show_all)
     print_notes(report)
 
 

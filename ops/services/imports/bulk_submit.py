@@ -33,7 +33,7 @@ from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
-from projections.rooms.directory.events import ImportStarted
+from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
 from projections.rooms.planning.preview import (
@@ -102,7 +102,9 @@ class BulkSubmission:
         pauses_on_mismatch: bool = True,
         operator: Principal | None = None,
         progress: Callable[[int], None] = lambda _done: None,
+        answers: ImportAnswersSaved | None = None,
     ) -> None:
+        self.unsaved_answers = answers
         self._import_target, self.pauses_on_mismatch, self._operator_principal, self._on_progress = (
             target,
             pauses_on_mismatch,
@@ -239,6 +241,16 @@ class BulkSubmission:
             raise refusal_error("start the import", answer)
         self.import_id, self._attribution = start.import_id, Attribution(import_id=start.import_id)
         return self.last_seq
+
+    def save_answers(self) -> None:
+        """Log the answers for later lists, unless only programs' keys are on this machine. Raise like `send`."""
+        answers = self.unsaved_answers
+        if answers is None or (role := self._role_for_import_start(set(answers.faculty_ids))) is None:
+            return
+        reply = self._ask_primary(DirectoryRequest(str(uuid4()), answers), role)
+        if isinstance(reply, Res) and reply.status != ACCEPTED:
+            raise refusal_error("keep the answers", reply)
+        self.unsaved_answers = None
 
     def _role_for_import_start(self, faculty_ids: Set[int]) -> Principal | None:
         """Return the role in which to start the import, or None if only programs' keys are on this machine."""

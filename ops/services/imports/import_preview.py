@@ -54,7 +54,9 @@ def preview_import(
 
 def unreadable_row_sections(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:
     """Return the sections that the rows which could not be read stand for, as in `ListContext.unclear`."""
-    return frozenset(map(unreadable_row_section, parsed_file.skipped_rows))
+    # An entry without a name keeps a faculty in the list although all its rows are skipped.
+    faculties = {(faculty_id, "") for faculty_id in parsed_file.skipped_faculty_ids}
+    return frozenset(map(unreadable_row_section, parsed_file.skipped_rows)) | faculties
 
 
 def unreadable_row_section(row: SkippedRow) -> tuple[int | None, str]:

@@ -58,6 +58,7 @@ def send_import(
             submission.is_halted = True
             return
         submission.adopt_preview(preview)
+    submission.save_answers()
     for attempt in itertools.count(1):
         unresolved_count = len(submission.unresolved_requests)
         causes = front_end.send(submission)

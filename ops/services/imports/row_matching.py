@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
+from nodes.imports.list_options import ANY_FACULTY
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
@@ -20,9 +21,6 @@ from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
-
-ANY_FACULTY: Final = -1
-"""The faculty id of rows that name none. They match the requests of every faculty."""
 
 
 class TermRequest(NamedTuple):
@@ -51,6 +49,7 @@ class TermRequests:
     def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
         query = PlacementQuery(history, term)
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
+        self.saved_answers = history.directory.import_answers
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
         for booking in history.bookings(term):
             requirements, section = booking.requirements, query.section(booking.number)

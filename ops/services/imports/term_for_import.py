@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from itertools import chain
 from typing import Final
 
@@ -15,6 +16,8 @@ from nodes.rooms.wire.schema import ProgramRequest
 from ops.services.imports.continuation import continuable_imports
 from ops.terminal.time_zone import configured_zone, current_moment
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
+from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.booking import Booking, BookingStep
@@ -47,6 +50,13 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
     divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
     return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided)
+
+
+def saved_answers(history: RequestHistory | None) -> Sequence[ImportAnswersSaved] | None:
+    """Return the answers that earlier imports kept, or None if there is no log or it cannot keep any yet."""
+    if history is None or history.directory.format_level < POSITIONS_LEVEL:
+        return None
+    return history.directory.import_answers
 
 
 def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[Booking, Origin | None]:

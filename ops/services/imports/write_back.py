@@ -11,10 +11,12 @@ from typing import Final, NamedTuple
 
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, SourceRow, read_candidate_tables
+from nodes.imports.list_options import ANY_FACULTY
 from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
+from nodes.imports.tables.columns import format_columns_option
 from nodes.imports.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
-from ops.services.imports.row_matching import ANY_FACULTY, TermRequest, TermRequests
+from ops.services.imports.row_matching import TermRequest, TermRequests
 from ops.terminal.output import escape_csv_field, printable_text
 from ops.terminal.time_zone import configured_zone
 from ops.text.dates import dates_in_words, meetings_in_words
@@ -28,7 +30,17 @@ from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.placements import PlacedSection
 
-_SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours", "cancelled", "online", "other_sheet_row")
+_SKIPPED: Final = (
+    "hidden",
+    "total",
+    "no_program",
+    "no_rooms",
+    "no_hours",
+    "cancelled",
+    "online",
+    "other_sheet_row",
+    "skipped_value",
+)
 """The import notes that explain why a row requests nothing."""
 
 
@@ -79,7 +91,9 @@ def copy_file_with_rooms(
     text = printable_text if imported.sheets else _escape_csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
     words = SECTIONS if imported.has_hours else REQUEST_COLUMNS
-    copy = with_result_columns(data, source, cells, words, options.columns, imported.sheets)
+    has_kept_columns = Diagnostic("kept_columns") in imported.answer_notes
+    columns = format_columns_option(imported.columns) if has_kept_columns else options.columns
+    copy = with_result_columns(data, source, cells, words, columns, imported.sheets)
     with_room = sum(bool(room) for room, _ in results.values())
     return FileWithRooms(copy, imported.notes, with_room, len(results) - with_room)
 
@@ -99,6 +113,7 @@ def _parse_as_imported(
         first_day=first_day,
         apart=options.apart,
         cross_listing=False,
+        saved_answers=requests.saved_answers,
         duration=options.duration,
         details=TermDetails(requests.calendar, time_zone=configured_zone()),
     )

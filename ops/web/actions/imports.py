@@ -73,6 +73,7 @@ class ImportJob:
     - `was_outdated`: whether the preview replaces one that the user confirmed, and that could no longer be sent
     - `error`: the error that stopped the sending
     - `error_code`: its code, if the primary accepts nothing more of this submission
+    - `answer_error`: why the meanings that the user has just chosen were not applied
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
 
@@ -97,6 +98,7 @@ class ImportJob:
     was_outdated: bool = False
     error: str | None = None
     error_code: str | None = None
+    answer_error: str | None = None
     review: FileReview | None = None
     unknown_faculties: UnknownFaculties | None = None
     file: ImportFile | None = None

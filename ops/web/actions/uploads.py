@@ -60,12 +60,14 @@ class FileReview(NamedTuple):
     upload_url: The address to which the upload form posts.
     columns_url: The address of the page for choosing the file's columns and sheets.
     all_sheets_form: The form fields that read the other sheets with the same columns too; empty if there are none.
+    same_file_form: The form fields that read the file again in the same way.
     """
 
     upload_url: str
     columns_url: str
     notes: Sequence[Diagnostic]
     all_sheets_form: Mapping[str, str]
+    same_file_form: Mapping[str, str]
 
     def warnings(self, language: str) -> Sequence[str]:
         """Return the translated notes that the user should see first."""

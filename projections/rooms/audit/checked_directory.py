@@ -26,6 +26,7 @@ from projections.rooms.event_encoding import (
 )
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
+_IMPORT_CHANGES: Final = (directory.ImportStarted, directory.ImportAnswersSaved)
 _CHANGES: Final = frozenset(
     ("Released", "Reinstated", "Corrected", "TermDated", "TermRulesSet", "TermRelisted", "TermClosed")
 )
@@ -36,6 +37,7 @@ _LEVELS: Final = {
     **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
     ("Corrected", 4): 1,
     ("Reinstated", 1): 1,
+    ("ImportAnswersSaved", 1): 3,
     ("ImportStarted", 2): 2,
     ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,
@@ -275,7 +277,7 @@ def _is_allowed_for(principals: set[str], entry: LogEntry, record: events.Record
         return True
     if (stamp := stamp_of(entry)) is not None and stamp.role in ("operator", "requester"):
         return stamp.role in principals
-    if isinstance(record, directory.ImportStarted):
+    if isinstance(record, _IMPORT_CHANGES):
         return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
     if entry.type in directory.DIRECTORY_TYPES or _is_over_capacity(record):
         return False
@@ -310,6 +312,6 @@ def _is_over_capacity(record: events.Record) -> bool:
 def _may_change_directory(actor: str, record: events.Record) -> bool:
     if isinstance(record, directory.ProgramAliased):
         return actor == events.faculty_actor(record.faculty_id)
-    if isinstance(record, directory.ImportStarted) and set(map(events.faculty_actor, record.faculty_ids)) == {actor}:
+    if isinstance(record, _IMPORT_CHANGES) and set(map(events.faculty_actor, record.faculty_ids)) == {actor}:
         return True
     return events.is_operator(actor) or actor.startswith("web:")

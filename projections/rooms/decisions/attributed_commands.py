@@ -21,7 +21,13 @@ from projections.rooms.directory.commands import (
     SUPERSEDED,
     ChangeDirectory,
 )
-from projections.rooms.directory.events import GrantCreated, GrantsRevoked, ImportStarted, SubjectBound
+from projections.rooms.directory.events import (
+    GrantCreated,
+    GrantsRevoked,
+    ImportAnswersSaved,
+    ImportStarted,
+    SubjectBound,
+)
 from projections.rooms.directory.grants import LINK, TOKEN, Grant
 from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
@@ -83,7 +89,7 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
         return True  # everyone may sign out
     if isinstance(change, GrantCreated) and change.grant.is_personal_feed:
         return grant.kind == LINK  # `decide_directory_change` checks whose feed it is
-    if change is not None and not isinstance(change, ImportStarted):
+    if change is not None and not isinstance(change, ImportStarted | ImportAnswersSaved):
         return grant.is_for_operator
     if change is not None and not role:
         # Whoever may request rooms for each of the faculties may import for them.
@@ -112,7 +118,7 @@ def _is_within_roles(directory: Directory, person: Person, role: str, command: A
     match change := command.change:
         case SubjectBound():
             return change.account == person.account
-        case ImportStarted():
+        case ImportStarted() | ImportAnswersSaved():
             return role in person.roles or all(f"program:{each}/*" in person.roles for each in change.faculty_ids)
         case GrantCreated():
             grant = change.grant

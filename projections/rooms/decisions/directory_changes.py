@@ -23,6 +23,7 @@ from projections.rooms.directory.commands import (
 )
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL, POSITIONS_LEVEL
 from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
+from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import PEOPLE_MAX, Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, Attribution
@@ -90,6 +91,9 @@ def _build_change_event(
         case events.ImportStarted():
             _require_term_not_closed(state, change.term)
             return _start_import(directory, change)
+        case events.ImportAnswersSaved():
+            is_in_effect = set(with_saved_answers(directory.import_answers, change)) == set(directory.import_answers)
+            return None if is_in_effect else change
         case events.MailPositionSaved():
             _check_mail_position(directory, change, now_us)
             return change  # even an equal position is logged, because it renews the lease

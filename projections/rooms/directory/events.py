@@ -82,6 +82,19 @@ class ImportStarted(NamedTuple):
     digest: str = ""
 
 
+@event_type(levels=(POSITIONS_LEVEL,))
+class ImportAnswersSaved(NamedTuple):
+    """These faculties' lists with the header whose digest is `header` are read with these answers from now on.
+
+    `columns` is as in `--columns`, and `meanings` has (column, value, meaning). If both are empty, nothing is kept.
+    """
+
+    header: str
+    faculty_ids: tuple[int, ...]
+    columns: str = ""
+    meanings: tuple[tuple[str, str, str], ...] = ()
+
+
 @event_type(levels=(MOMENTS_LEVEL,))
 class MailPositionSaved(NamedTuple):
     """The web interface `sender` has got this far with the mail about the events `first_seq` to `last_seq`.
@@ -163,6 +176,7 @@ DirectoryChange = (
     | FacultiesAdded
     | CurrentTermChosen
     | ImportStarted
+    | ImportAnswersSaved
     | MailPositionSaved
     | RolesAssigned
     | PersonRemoved

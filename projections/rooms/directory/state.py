@@ -9,6 +9,7 @@ from es.codec import Plain
 from projections.rooms.directory import events
 from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, POSITIONS_LEVEL, require_known_level
 from projections.rooms.directory.grants import FEED, LINK, Grant
+from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import Person, ends_with_removal
 from projections.rooms.domain.accounts import account_of
 
@@ -37,6 +38,8 @@ class Directory:
         """The id of the latest import, by term and faculty id."""
         self.superseded_imports: dict[str, None] = {}
         """The ids of superseded imports, oldest first."""
+        self.import_answers: list[events.ImportAnswersSaved] = []
+        """The answers kept for later lists, newest first."""
         self.program_aliases: dict[tuple[int, int], int] = {}
         """The program id in the log, by faculty id and the id that the faculty's process uses."""
         self.mail_position: events.MailPositionSaved | None = None
@@ -103,6 +106,8 @@ class Directory:
                 self.current_term = record.term
             case events.ImportStarted():
                 self._start_import(record)
+            case events.ImportAnswersSaved():
+                self.import_answers = with_saved_answers(self.import_answers, record)
             case events.MailPositionSaved():
                 self.mail_position = record
                 self.mail_lease_end_us = ts_us + 1_000 * record.lease_ms
@@ -197,11 +202,13 @@ class Directory:
             *self._later_fields(),
         )
 
-    def _later_fields(self) -> tuple[Plain, ...]:
+    def _later_fields(self) -> tuple[Any, ...]:
         """Omit unused fields at the end, because servers compare the data's digest with that of older releases."""
         mail = tuple(self.mail_position or ()), self.mail_lease_end_us
-        if self.people:
-            people = tuple(map(tuple, self.people.values()))
+        people = tuple(map(tuple, self.people.values()))
+        if self.import_answers:
+            return self.format_level, *mail, people, tuple(map(tuple, self.import_answers))
+        if people:
             return self.format_level, *mail, people
         if self.mail_position:
             return self.format_level, *mail
@@ -230,4 +237,6 @@ class Directory:
             directory.mail_lease_end_us = later_fields[2]
         if len(later_fields) > 3:
             directory.people = {fields[0]: Person(*fields) for fields in later_fields[3]}
+        if len(later_fields) > 4:
+            directory.import_answers = [events.ImportAnswersSaved(*fields) for fields in later_fields[4]]
         return directory

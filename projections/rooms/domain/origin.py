@@ -28,8 +28,10 @@ from projections.rooms.domain.tuple_compatibility import added_fields
 _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
 
+MEANS_LAB, MEANS_WEEKS, MEANS_TEXT = "lab", "weeks", "text"
 
-@added_fields("name", "room", "room_counts", later=[("accounts",)])
+
+@added_fields("name", "room", "room_counts", later=[("accounts",), ("meanings", "sources")])
 class Origin(NamedTuple):
     """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
 
@@ -42,6 +44,8 @@ class Origin(NamedTuple):
     - `name`: the section's name in the row; empty if it is the request's own
     - `room`: the room that the row named, if the list's rooms were kept
     - `room_counts`: the row's numbers of classrooms and labs, only if the request was made by hand for a denied row
+    - `meanings`: the kinds of meaning that the user gave the row's values, and a digest of their weeks and texts
+    - `sources`: if it has meanings, the keys of the sections that the row names without them
     """
 
     times: Requirements
@@ -57,6 +61,8 @@ class Origin(NamedTuple):
     room: str = ""
     room_counts: tuple[int, ...] = ()
     accounts: str = ""
+    meanings: tuple[str, ...] = ()
+    sources: tuple[str, ...] = ()
 
     @staticmethod
     def of(requirements: Requirements) -> Origin:
@@ -82,6 +88,8 @@ class Origin(NamedTuple):
             "room": self.room,
             "room_counts": " ".join(map(str, self.room_counts)),
             "accounts": self.accounts,
+            "meanings": " ".join(self.meanings),
+            "sources": " ".join(self.sources),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
         return tuple(sorted(pair for pair in (*texts.items(), *_format_time_fields(self.times), *details) if pair[1]))
@@ -116,6 +124,8 @@ class Origin(NamedTuple):
                 get("room", ""),
                 tuple(map(int, get("room_counts", "").split())),
                 get("accounts", ""),
+                tuple(get("meanings", "").split()),
+                tuple(get("sources", "").split()),
             )
         except (KeyError, ValueError):
             return None

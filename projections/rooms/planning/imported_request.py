@@ -8,7 +8,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, section_nam
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 
-@added_fields("row_id", "stated", "members", later=[("room", "keeps_room")])
+@added_fields("row_id", "stated", "members", later=[("room", "keeps_room"), ("meanings", "sources")])
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
 
@@ -19,6 +19,7 @@ class ImportedRequest(NamedTuple):
       unknown. An empty cell states that there is no value, except for `seats`, where it means an unknown enrollment
     - `members`: for a cross-listed class, the faculty id and enrollment of each section, in the order of `names`
     - `room`: the room that the row names, if it needs only one. `keeps_room` means that it should get that room
+    - `meanings`, `sources`: as in `Origin`
     """
 
     line: int
@@ -33,6 +34,8 @@ class ImportedRequest(NamedTuple):
     members: tuple[tuple[int, int], ...] = ()
     room: str = ""
     keeps_room: bool = False
+    meanings: tuple[str, ...] = ()
+    sources: tuple[str, ...] = ()
 
     @property
     def key(self) -> tuple[int, str]:

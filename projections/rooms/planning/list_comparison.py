@@ -12,12 +12,13 @@ from projections.rooms.commands import Amendment
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.date_scope import is_term_over
 from projections.rooms.domain.name_matching import name_key
-from projections.rooms.domain.origin import Origin, short_digest, stated_times
+from projections.rooms.domain.origin import MEANS_WEEKS, Origin, short_digest, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.planning.changed_meanings import find_reinterpreted_groups, have_same_hours
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.returning_rows import ReleasedSections
@@ -169,6 +170,8 @@ class ListComparison:
         untimed = (request for request in requests if not (request.fit or ANY).hours)
         self._has_no_timed_rows = bool(requests) and not rows
         self._untimed_keys = {key for request in untimed for key in used_keys(state, *request.key)}
+        if self._has_no_timed_rows and options.replaces is not False:
+            self._replace_reinterpreted_untimed_rows(state, unpaired)
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
@@ -200,6 +203,8 @@ class ListComparison:
                     has_classes and is_short_event(requirements),
                     "",
                     request.room if request.keeps_room else "",
+                    meanings=request.meanings,
+                    sources=request.sources,
                 ).with_accounts(requirements.accounts)
                 yield ListRow(index, request, request.names, origin)
 
@@ -208,11 +213,30 @@ class ListComparison:
 
         A plain row of an unnamed list gets no origin, so that its event keeps the form that older releases read.
         """
-        if request.fit is not None or self._options.list_name:
+        if request.fit is not None or self._options.list_name or request.meanings:
             requirements = request.fit or ANY
-            origin = Origin.of(requirements)._replace(list_name=self._options.list_name)
+            origin = Origin.of(requirements)._replace(
+                list_name=self._options.list_name, meanings=request.meanings, sources=request.sources
+            )
             request = _with_origin(request, requirements, origin)
         return RowComparison(request)
+
+    def _replace_reinterpreted_untimed_rows(self, state: WriteModel, unpaired: Sequence[TermBooking]) -> None:
+        """Let a row without meeting times replace its booking if a meaning has given the row another id."""
+        own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
+        bookings = [booking for booking in own if booking.request.key not in self._untimed_keys]
+        active_keys, rows = {booking.request.key for booking in own}, []
+        for index, comparison in enumerate(self.rows if bookings else ()):
+            request = comparison.request
+            if active_keys.isdisjoint(used_keys(state, *request.key)):
+                origin = Origin.from_stored((request.fit or ANY).origin) or Origin(ANY)
+                rows.append(ListRow(index, request, request.names, origin))
+        for group_rows, group_bookings in find_reinterpreted_groups(rows, bookings, have_same_hours):
+            for row, booking in zip(group_rows, group_bookings, strict=False):
+                changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
+                comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)
+                self.rows[row.index] = self._check_permission(row, self._without_past_changes(row, comparison))
+                self._pairing.paired.add(booking)
 
     def _compare(self, row: ListRow) -> RowComparison:
         if self._options.replaces is False and (earlier_booking := _booking_from_older_release(row)):
@@ -231,6 +255,7 @@ class ListComparison:
             return self._compare_with_ended_request(row, booking)
         if self._pairing.is_from_this_list(booking):
             is_misread = not booking.has_origin and is_short_event(row.origin.times) and not booking.origin.times.weeks
+            is_misread = is_misread and MEANS_WEEKS not in row.origin.meanings
             if is_misread and not booking.outcome.fit.weeks and not self._may_adopt_booking(row):
                 changes = list(self._merger.describe(row, booking, [DATES]))
                 return self._report_conflict(row, Conflict.MISREAD, [booking], changes)
@@ -374,6 +399,7 @@ class ListComparison:
             is_older_import = booking.is_imported and not booking.has_origin and imported == applied
             if (
                 is_older_import
+                and not origin.meanings
                 and NEEDS not in applied
                 and len(plain_amendment) < len(amendment)
                 and plain_amendment.values
@@ -632,5 +658,6 @@ def _merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> L
         accounts=values.accounts if changes_accounts else old.accounts,
         members=tuple(members.values()),
         room=lead.origin.room,
+        meanings=lead.origin.meanings,
     )
     return ListRow(lead.index, request, booking.names, origin, booking)

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.meeting_times import Hours, hours_overlap
-from projections.rooms.domain.origin import Origin, stated_times
+from projections.rooms.domain.origin import MEANS_LAB, MEANS_WEEKS, Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -115,8 +115,9 @@ class RowMerger:
         if new.seats != old.seats and request.has_stated_field(SEATS):
             fields.append(SEATS)
         if new.times != old.times:
-            fields += self._differing_times(self._row_times(row, old.times), old.times, booking)
-        if request.room_counts != room_counts and request.has_stated_field(ROOMS):
+            fields += self._differing_times(self._row_times(row, booking, old.times), old.times, booking)
+        states_rooms = request.has_stated_field(ROOMS) or MEANS_LAB in (*new.meanings, *booking.origin.meanings)
+        if request.room_counts != room_counts and states_rooms:
             fields.append(ROOMS)
         if new.needs != old.needs and request.has_stated_field(NEEDS):
             fields.append(NEEDS)
@@ -128,11 +129,12 @@ class RowMerger:
                     fields.append(DETAILS + name)
         return fields
 
-    def _row_times(self, row: ListRow, old: Requirements) -> Requirements:
+    def _row_times(self, row: ListRow, booking: TermBooking | None, old: Requirements) -> Requirements:
         """Return a row's times. If its list has no column for dates, the old ones still apply."""
         new = row.origin.times
         if (
             row.request.has_stated_field(DATES)
+            or (booking is not None and MEANS_WEEKS in booking.origin.meanings)
             or new.weeks
             or is_short_event(old)
             or (old.dates and old.hours != new.hours)
@@ -215,11 +217,13 @@ class RowMerger:
         )
         return all(suitable >> room & 1 for room in booking.outcome.positions)
 
-    def merged_times(self, row: ListRow, old: Requirements, fields: Sequence[str]) -> Requirements:
+    def merged_times(
+        self, row: ListRow, old: Requirements, fields: Sequence[str], booking: TermBooking | None = None
+    ) -> Requirements:
         """Return the stated times `old` with the row's hours and dates, as far as `fields` names them."""
         if HOURS not in fields and DATES not in fields:
             return old
-        new = self._row_times(row, old)
+        new = self._row_times(row, booking, old)
         if not (_is_series(new) and _is_series(old)):
             return new
         return (new if DATES in fields else old)._replace(hours=new.hours if HOURS in fields else old.hours)
@@ -229,7 +233,7 @@ class RowMerger:
         old, new = booking.origin, row.origin
         details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
-        times = self.merged_times(row, old.times, fields)
+        times = self.merged_times(row, old.times, fields, booking)
         is_short_class = is_short_event(times) and (old.is_beside_classes or not is_short_event(old.times))
         return new._replace(
             times=times,
@@ -263,7 +267,7 @@ class RowMerger:
             amendment = amendment._replace(needs=needs)
         if HOURS not in fields and DATES not in fields:
             return amendment
-        times = self.merged_times(row, stated_times(current), fields)
+        times = self.merged_times(row, stated_times(current), fields, booking)
         is_series = _is_series(times) and _is_series(stated_times(current))
         if is_series and DATES not in fields:
             return amendment._replace(hours=times.hours)
@@ -273,7 +277,7 @@ class RowMerger:
     def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
         """Return the requirements of a row's new request: its changed fields, and otherwise those of its booking."""
         requirements, current = row.request.fit or ANY, booking.outcome.fit
-        times = self.merged_times(row, stated_times(current), fields)
+        times = self.merged_times(row, stated_times(current), fields, booking)
         details = dict(current.details) | dict(_row_details(row, fields))
         return times._replace(
             seats=requirements.seats if SEATS in fields else current.seats,
@@ -302,7 +306,7 @@ class RowMerger:
         if HOURS in fields or DATES in fields:
             old = stated_times(current)
             before, after = (
-                self._resolve_times(times, current) for times in (old, self.merged_times(row, old, fields))
+                self._resolve_times(times, current) for times in (old, self.merged_times(row, old, fields, booking))
             )
             yield FieldChange(TIMES, before, after, HOURS in conflicts or DATES in conflicts)
         if ROOMS in fields:

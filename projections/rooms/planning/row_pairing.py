@@ -12,6 +12,11 @@ from projections.rooms.domain.meeting_times import hours_overlap, meetings
 from projections.rooms.domain.name_matching import course_key
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.changed_meanings import (
+    find_reinterpreted_groups,
+    have_same_hours,
+    may_share_meetings,
+)
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import RowIds, has_become_exam_or_course, is_renamed
@@ -96,6 +101,10 @@ class RowPairing:
         for bookings in (active, ended):
             if bookings is ended:
                 self._pair_by_equal_key(ended, _weekly_key, self._is_unchanged)
+            for test in (have_same_hours, may_share_meetings):
+                unpaired = self._unpaired_bookings(bookings)
+                for rows, group in find_reinterpreted_groups(self._rows, unpaired, test):
+                    self._pair_reinterpreted(rows, group)
             self._pair_by_id(bookings, ids, includes_row_numbers=False)
             self._pair_by_unique_key(bookings, _id_key)
             self._pair_by_unique_key(bookings, _times_key)
@@ -112,6 +121,22 @@ class RowPairing:
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         listed = [booking for booking in ended if booking.request.faculty_id in self.faculty_ids]
         self._pair_unambiguous_matches(listed, ids.stable_id, _may_be_same_activity)
+
+    def _pair_reinterpreted(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> None:
+        """Pair rows with the bookings that were made from them under other meanings."""
+        booking = bookings[0]
+        if len(bookings) == 1 and all(len(row.names) == len(booking.names) for row in rows):
+            # If a section is split, one part keeps the room. Hours that were changed by hand cannot be divided.
+            heirs = [row for row in rows if len(rows) == 1 or room_kind(row) == room_kind(booking)]
+            if heirs and (len(rows) == 1 or booking.outcome.fit.hours == booking.origin.times.hours):
+                if self._may_change(heirs[0], booking):
+                    self._pair(heirs[0], booking)
+                return
+        names = {name for row in rows for name in row.names}
+        for booking in bookings:
+            # A cross-listed class keeps its room while the list omits one of its sections.
+            if booking.is_active and (len(booking.names) == 1 or names.issuperset(booking.names)):
+                self._replace(rows, booking)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""

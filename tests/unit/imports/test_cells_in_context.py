@@ -171,14 +171,9 @@ def test_unreadable_time_does_not_hide_a_missing_column():
         ("Periodo", "", "Segunda mitad"),
     ],
 )
-def test_part_of_the_term_gets_a_warning_unless_its_row_has_weeks(title, whole_term, part):
-    rows = f"Mo 8-10;;{whole_term}", f"Mo 8-10;;{whole_term}", f"Mo 8-10;;{part}", f"Mo 8-10;1-7;{part}"
-    assert warnings(read(f"Hours;Weeks;{title}", *rows)) == [("term_part", title, part, 4)]
-
-
-@pytest.mark.parametrize(("title", "cell"), [("Ptrm", "1"), ("Title", "The Second Half of Life"), ("Session", "Lab")])
-def test_other_columns_are_not_taken_for_parts_of_the_term(title, cell):
-    assert warnings(read(f"Hours;{title}", f"Mo 8-10;{cell}")) == []
+def test_part_of_the_term_is_shown_among_the_values(title, whole_term, part):
+    [column] = read(f"Hours;{title}", f"Mo 8-10;{whole_term}", f"Mo 8-10;{part}").column_values
+    assert [value.text for value in column.values] == [whole_term, part]
 
 
 @pytest.mark.parametrize("cells", ["〃;〃;〃", "'';Lab;02", "EE;Circuits;”", '"""";"""";01'])

@@ -85,13 +85,6 @@ def test_section_whose_type_is_online_is_skipped(cell):
     assert [(note.code, note.lines) for note in imported.notes] == [("online", (3,))]
 
 
-def test_online_under_an_unknown_title_gets_a_warning_with_the_rows_that_get_a_room():
-    cells = "Online exams,", "Remote Sensing,", "Online hybrid,", "Online,A-1", "Virtual,"
-    rows = "".join(f"Art {number},Mo 8-9,{cell}\n" for number, cell in enumerate(cells))
-    imported = read(f"Course,Hours,Attr,Room\n{rows}Law,TBA,Online,\n")
-    assert warnings(imported) == [("unused_online", "Attr", "Online exams", 2, 6)]
-
-
 def test_times_among_other_text_get_a_warning_before_rooms_are_booked_for_the_whole_week():
     imported = read("Course,Cap,Slots\nArt,20,[]\nLaw,20,[MW 0900am-1030am Hall]\n")
     assert warnings(imported) == [("unused_times", "Slots", "[MW 0900am-1030am Hall]", 3)]

@@ -25,7 +25,9 @@ from nodes.imports.tables.columns import IGNORED, ColumnVocabulary, format_colum
 from nodes.imports.tables.file_outline import read_file_outline
 from nodes.imports.tables.table_detection import ALL_SHEETS
 from nodes.imports.times.durations import DURATION_MINUTES_MAX
+from nodes.imports.values.meanings import Answers
 from ops.web.actions.uploads import FileReview, Uploads
+from ops.web.rooms.pages.uploads.import_values import VALUE_FIELDS, read_answers
 from ops.web.rooms.views.localization import import_error_in_words, sheet_names_from_form
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
@@ -34,7 +36,17 @@ from projections.rooms.domain.meeting_times import DAYS
 FILES_MAX: Final = 20
 """The number of entries that each upload form keeps in memory. Entries for the same upload share its content."""
 
-_FILE_FIELDS: Final = ("archivo", "guardado", "columnas", "columna", "hojas", "hoja")
+_FILE_FIELDS: Final = (
+    "archivo",
+    "guardado",
+    "columnas",
+    "columna",
+    "hojas",
+    "hoja",
+    "recordar",
+    "olvidar",
+    *VALUE_FIELDS,
+)
 """The form fields that describe the file. All others are options, which are carried from page to page."""
 
 
@@ -84,6 +96,7 @@ class UploadedFile(NamedTuple):
     preselected_fields: The field that the page preselects for each column.
     is_detected: Whether `preselected_fields` was detected, rather than specified by the user or guessed after an error.
     lacks_ends: Whether some rows have a start but no end, so that the page asks for a duration.
+    earlier_answers: The answers before the latest form, which still apply if the new ones are invalid.
     """
 
     name: str
@@ -94,6 +107,8 @@ class UploadedFile(NamedTuple):
     preselected_fields: Sequence[str] = ()
     is_detected: bool = False
     lacks_ends: bool = False
+    answers: Answers = Answers()
+    earlier_answers: Answers = Answers()
 
     @property
     def default_duration_minutes(self) -> int | None:
@@ -137,18 +152,23 @@ class ColumnChooser:
             is_other_sheet = bool(sheets and file.sheets) and file.sheets[0] not in sheets
             is_detected = chosen_fields == file.preselected_fields and (file.is_detected or is_other_sheet)
             columns = None if is_detected else ",".join(chosen_fields)
-        return UploadedFile(file.name, file.data, options, columns, sheets)
+        answers = read_answers(form, file.answers)
+        return UploadedFile(
+            file.name, file.data, options, columns, sheets, answers=answers, earlier_answers=file.answers
+        )
 
     def store_for_review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
         preselected_fields = format_columns_option(parsed_file.columns).split(",")
         skipped_rows = parsed_file.skipped_rows if isinstance(parsed_file, RequestImport) else ()
         lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.reasons)
+        chosen_sheets = "\n".join(file.sheets)
         file = file._replace(sheets=parsed_file.sheets, preselected_fields=preselected_fields, lacks_ends=lacks_ends)
         key = self._uploaded_files.store(file._replace(is_detected=file.columns is None))
-        form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": ALL_SHEETS}
+        form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": chosen_sheets}
+        all_sheets_form = form | {"hojas": ALL_SHEETS} if parsed_file.similar_sheets else {}
         path = self._file_kind.path
-        return FileReview(path, f"{path}/{key}/columnas", parsed_file.notes, form if parsed_file.similar_sheets else {})
+        return FileReview(path, f"{path}/{key}/columnas", parsed_file.notes, all_sheets_form, form)
 
     async def render_correctable_error(
         self, request: Request, file: UploadedFile, error: InvalidImportFile
@@ -191,6 +211,7 @@ class ColumnChooser:
             key=self._uploaded_files.store(file),
             file=file,
             outline=outline,
+            may_keep_columns=self._file_kind is REQUEST_FILES,
             choices={IGNORED: translate("lists.passed"), **{field: names[field] for field in self._file_kind.fields}},
             faculties=self._faculties(request),
             error=error and f"{file.name}: {import_error_in_words(error, translate)}",

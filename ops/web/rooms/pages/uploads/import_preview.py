@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import partial
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.tables.columns import IGNORED
+from nodes.imports.values.summary import UNUSED, ColumnValues, CountedValue
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.text.dates import requested_times_in_words
-from ops.text.diagnostics import SHOWN_LINES, diagnostics_in_words
+from ops.text.diagnostics import SHOWN_LINES, diagnostic_in_words, diagnostics_in_words
 from ops.text.import_plans import (
     could_moves_help,
     first_day_in_words,
@@ -23,6 +25,7 @@ from ops.text.import_plans import (
     sections_gained_by_ignoring_order,
     unrelated_list_warning,
 )
+from ops.text.import_values import grouped_diagnostics_in_words, values_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.refusals import translate_refusal
 from ops.text.requests import request_in_words, room_counts_in_words
@@ -42,6 +45,9 @@ SHOWN_MAX: Final = 25
 
 FOLDED_MAX: Final = 2_000
 """The number of further rows that a page holds for one group, which keeps it usable in a browser."""
+
+CHOICES_MAX: Final = 700
+"""The number of values that get a choice of meaning. More would exceed the limit on a form's fields."""
 
 
 class TableRow(NamedTuple):
@@ -105,13 +111,14 @@ class ImportView:
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
         changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
+        describe = partial(diagnostic_in_words, translate=translate)
         return {
             "counts": report.counts_by_kind,
             "groups": groups,
             "plan": self._plan_template_context(preview) if preview and not job.submission else None,
             "pending": pending,
             "withdrawn": withdrawn,
-            "has_effect": bool(pending or withdrawn),
+            "has_effect": bool(pending or withdrawn or parsed_file.answers_to_save),
             "has_choices": any(row.choice is not None for row in changed_rows),
             "may_replace": preview is None or may_change_existing_requests(self._person, preview),
             "may_release": all(
@@ -128,9 +135,23 @@ class ImportView:
             ),
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
+            "unclear_causes": list(grouped_diagnostics_in_words(parsed_file.row_errors, describe, translate)),
+            "value_columns": list(self._value_columns()),
+            "answer_notes": diagnostics_in_words(parsed_file.answer_notes, translate),
+            "has_kept_answers": any(
+                note.code in ("kept_meanings", "kept_columns") for note in parsed_file.answer_notes
+            ),
             "combined": [cross_listing_in_words(group, translate) for group in report.newly_combined_classes],
             "sentence": lambda text: text[:1].upper() + text[1:],
         }
+
+    def _value_columns(self) -> Iterator[tuple[ColumnValues, str, Sequence[CountedValue]]]:
+        """Yield each column with its summary and the values that get a choice."""
+        free_count = CHOICES_MAX
+        for column in self._import_job.parsed_file.column_values:
+            choices = column.values[: min(free_count, SHOWN_MAX) if column.role == UNUSED else free_count]
+            free_count = max(0, free_count - len(choices) - 1)
+            yield column, values_in_words(column, column.shown_values, self._translate), choices
 
     def _describe_sending(self, pending: int) -> str:
         """Return the label of the button that sends. For sections, it counts only those that get or change a room."""
@@ -170,7 +191,9 @@ class ImportView:
             "displaced": self._build_row_group(self._report.rows_losing_named_rooms, SHOWN_MAX),
             "over_capacity": self._build_row_group(over_capacity, SHOWN_MAX),
             "changes": self._build_row_group(changes, SHOWN_MAX),
-            "unclear": self._build_row_group(rows[RowKind.UNCLEAR], SHOWN_MAX),
+            "unclear": self._build_row_group(
+                rows[RowKind.UNCLEAR], 0 if rows[RowKind.UNCLEAR][SHOWN_MAX:] else SHOWN_MAX
+            ),
             "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
             "new": self._build_row_group(rows[RowKind.NEW], SHOWN_MAX),
             "unchanged": self._build_row_group(rows[RowKind.UNCHANGED], 0),

@@ -22,7 +22,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
 from ops.services.imports.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
-from ops.services.imports.term_for_import import sections_corrected_since_preview, term_details
+from ops.services.imports.term_for_import import saved_answers, sections_corrected_since_preview, term_details
 from ops.services.imports.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
@@ -150,9 +150,23 @@ class _ImportPages:
             first_day=first_day,
             details=term_details(self._follower.history, self._config, term),
             duration=file.default_duration_minutes,
+            answers=file.answers,
+            saved_answers=saved_answers(self._follower.history),
         )
+        answer_error = None
         try:
-            parsed_file = await run_in_threadpool(read, faculties)
+            try:
+                parsed_file = await run_in_threadpool(read, faculties)
+            except InvalidImportFile as error:
+                if file.answers.meanings == file.earlier_answers.meanings:
+                    raise
+                # Show the previous preview again, so that a mistyped meaning does not cost the upload.
+                answer_error, file = (
+                    import_error_in_words(error, translate),
+                    file._replace(answers=file.earlier_answers),
+                )
+                read = partial(read, answers=file.answers)
+                parsed_file = await run_in_threadpool(read, faculties)
         except InvalidImportFile as error:
             return await self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
                 request,
@@ -169,6 +183,7 @@ class _ImportPages:
             )
         job = ImportJob(file.name, term, parsed_file, review=self.chooser.store_for_review(file, parsed_file))
         job.whole_term, job.options = "todo" in fields, job.options._replace(list_name=list_name)
+        job.answer_error = answer_error
         job.file = ImportFile(
             file.data,
             ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes),
@@ -333,7 +348,9 @@ class _ImportPages:
             target = ImportTarget(
                 self._config, ClusterOptions(self._directory), job.term, job.options.since, own_sender
             )
-            job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
+            job.submission = BulkSubmission(
+                job.requests, target, preview, operator=operator, answers=job.parsed_file.answers_to_save
+            )
         job.is_sending, job.error, job.refusal, job.mismatches, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
         store = FileStore(self._directory)

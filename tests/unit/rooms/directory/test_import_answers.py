@@ -1,0 +1,35 @@
+"""The answers that imports keep in the directory."""
+
+from __future__ import annotations
+
+from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
+from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
+from tests.unit.rooms.directory.office import grant, holder_of
+
+ANSWERS = ImportAnswersSaved("header", (1, 2), "", (("Type", "p", "lab"),))
+
+
+def test_answers_need_level_3_and_are_logged_once(office):
+    office.change(FormatLevelRaised(2))
+    assert office.change(ANSWERS) == "NOT_ACTIVATED"
+    office.change(FormatLevelRaised(3))
+    assert office.change(ANSWERS) == office.change(ANSWERS) == "ACCEPTED"
+    assert len(office.events("ImportAnswersSaved")) == 1
+
+
+def test_coordinator_drops_only_the_answers_of_their_faculty(office):
+    office.change(FormatLevelRaised(3))
+    office.change(ANSWERS)
+    coordinator = holder_of(office.add(grant("ana", "program:1/*")))
+    assert office.change(ImportAnswersSaved("header", (1, 2)), coordinator) == "FORBIDDEN"
+    assert office.change(ImportAnswersSaved("header", (1,)), coordinator) == "ACCEPTED"
+    assert office.directory.import_answers == [ANSWERS._replace(faculty_ids=(2,))]
+
+
+def test_faculty_with_too_many_headers_loses_only_its_oldest(office):
+    office.change(FormatLevelRaised(3))
+    office.change(ANSWERS)
+    for number in range(HEADERS_PER_FACULTY_MAX):
+        office.change(ANSWERS._replace(header=str(number), faculty_ids=(1,)))
+    owners = [record.faculty_ids for record in office.directory.import_answers]
+    assert owners == [(1,)] * HEADERS_PER_FACULTY_MAX + [(2,)]

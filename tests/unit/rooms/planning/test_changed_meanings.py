@@ -1,0 +1,95 @@
+"""Adding, changing or dropping a meaning never books a row twice."""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import permutations
+
+import pytest
+
+from nodes.imports.values.meanings import Answers, parse_value_option
+from tests.unit.rooms.planning.registrar import Registrar
+
+LISTS = {
+    "one row": "Course,Section,Type,Hours\nArt,A,P,Tu 8-9\nLaw,A,T,Fr 8-9\n",
+    "two rows": "Course,Section,Type,Hours\nArt,A,T,Mo 8-9\nArt,A,P,Tu 8-9\n",
+    "no sections": "Course,Type,Hours\nArt,T,Mo 8-9\nArt,P,Tu 8-9\nArt,P,Tu 10-11\n",
+}
+MEANINGS = (
+    (),
+    ("Type:P=lab",),
+    ("Type:P=weeks:1,3,5,7",),
+    ("Type:P=weeks:9-10",),
+    ("Course:Art=text:Drawing",),
+    ("Hours:Tu=text:We", "Type:P=lab"),
+)
+
+
+def send(registrar, text, values, **options):
+    registrar.read = partial(Registrar.read, registrar, answers=Answers(tuple(map(parse_value_option, values))))
+    return registrar.send(text, "", replaces=None, **options)
+
+
+def booked(registrar):
+    return sorted(
+        (section.names, section.fit.hours, section.fit.weeks, placement.room == "lab")
+        for section in registrar.sections()
+        for placement in section.placements
+    )
+
+
+def assert_same_as_first_import(text, *steps, **options):
+    registrar, fresh = (Registrar(has_dates=True, is_activated=True) for _ in range(2))
+    for values in steps:
+        send(registrar, text, values, **options)
+    send(fresh, text, steps[-1], **options)
+    assert booked(registrar) == booked(fresh)
+    assert not send(registrar, text, steps[-1], **options).rows_to_send
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LISTS)
+@pytest.mark.parametrize(("before", "after"), list(permutations(MEANINGS, 2)), ids=" ".join)
+def test_other_meanings_leave_the_bookings_of_a_first_import(name, before, after):
+    assert_same_as_first_import(LISTS[name], before, after)
+
+
+@pytest.mark.parametrize("values", [MEANINGS[1], MEANINGS[4]])
+def test_row_without_meeting_times_is_replaced(values):
+    text = "Course,Classrooms,Type\nArt,1,P\nLaw,1,T\n"
+    assert_same_as_first_import(text, (), values)
+    assert_same_as_first_import(text, (), values, ())
+
+
+@pytest.mark.parametrize("kind", ["P", "T"])
+@pytest.mark.parametrize("values", MEANINGS[1:4])
+def test_cross_listed_class_follows_its_meanings(kind, values):
+    text = f"Course,Section,Type,Hours,XListings\nArt,A,{kind},Tu 8-9,K1\nLaw,A,P,Tu 8-9,K1\n"
+    assert_same_as_first_import(text, (), values, cross_listed=True)
+    assert_same_as_first_import(text, values, (), cross_listed=True)
+
+
+@pytest.mark.parametrize("row", ["1,Art,P,Tu 8-9,", "2,Art,P,Tu 8-9,", "1,Art,P,Tu 8-9,9-10"])
+def test_booking_of_a_skipped_row_is_missing(row):
+    registrar, text = Registrar(), f"Faculty,Course,Type,Hours,Weeks\n1,Law,T,Mo 8-9,\n{row}\n"
+    send(registrar, text, ())
+    send(registrar, text, ["Type:P=skip"])
+    assert registrar.kinds() == ["unchanged", "Art"]
+
+
+def test_exam_does_not_replace_a_class_with_meanings():
+    registrar = Registrar(has_dates=True)
+    send(registrar, LISTS["one row"], ["Type:P=lab"])
+    send(registrar, "Course,Section,Date,Hours\nArt,A,2026-12-15,8-9\n", ())
+    assert registrar.kinds() == ["new"]
+
+
+@pytest.mark.parametrize("values", MEANINGS[1:4])
+def test_booking_from_an_early_release_follows_its_meanings(values):
+    registrar = Registrar()
+    registrar.send_as_released(LISTS["one row"], "")
+    before = booked(registrar)
+    send(registrar, LISTS["one row"], values)
+    assert (registrar.kinds(), len(booked(registrar))) == (["changed", "unchanged"], 2)
+    send(registrar, LISTS["one row"], ())
+    assert booked(registrar) == before

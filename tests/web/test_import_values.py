@@ -1,0 +1,73 @@
+"""Meanings of values on the import page and in the command, which share their answers through the log."""
+
+from __future__ import annotations
+
+import shlex
+from uuid import uuid4
+
+import pytest
+
+from tests.web.test_wishes import open_term, preview, send
+
+ROOMS = "Aula,Tipo,Cupo\nA1,Aula,30\nL1,Laboratorio,30\n"
+
+
+@pytest.fixture
+def term():
+    return uuid4().hex[:8]
+
+
+def test_meaning_chosen_on_the_page_is_kept_for_the_command(site, browse, check_look, term, tmp_path):
+    open_term(site, term, ROOMS, tmp_path)
+    text = "Curso,Forma,Horario\nArte,Cátedra,Lunes 8-9\nDerecho,Cátedra,Martes 8-9\nRedes,<Taller>,Jueves 8-9\n"
+    page = browse("/pedir/lista")
+    preview(page, text, term=term)
+    assert "Cátedra 2, <Taller> 1" in page.text("#values summary")
+    page.select("#valor-1-2", "estas semanas")
+    page.fill("#valor-1-2-texto", "impares")
+    page.click("Aplicar los significados")
+    assert "impares" in page.text("#answer-error")
+    page.select("#valor-1-2", "necesita laboratorio")
+    page.click("Aplicar los significados")
+    send(page, "Reservar aulas para 3 grupos")
+
+    (file := tmp_path / "lista.csv").write_text(text)
+    rows = site.rows("import", file, "--term", term, "--faculty", 2, "--yes")
+    assert [(row["change"], *row["rooms"]) for row in rows] == [("unchanged", room) for room in ("A1", "A1", "L1")]
+    assert "Jueves 8-9,L1" in site.run("allocations", "--term", term, "--into", file)
+
+    preview(page, text + "Botánica,Campo,Viernes 8-9\n", term=term)
+    assert "significados guardados" in page.text("#answers")
+    assert "Campo aún no tiene significado" in page.text("#unclear")
+    check_look(page, "import-values")
+    page.select("#valor-1-1", "omitir la fila")
+    page.click("Aplicar los significados")
+    send(page, "Guardar las respuestas")
+
+    preview(page, text, term=term)
+    page.click("Descartar las respuestas guardadas")
+    send(page, "Modificar un grupo")
+    assert "L1" not in site.run("allocations", "--term", term)
+    preview(page, text, term=term)
+    assert not page.count("#answers")
+
+
+def test_example_that_the_command_prints_can_be_pasted(site, term, tmp_path):
+    (file := tmp_path / "list.csv").write_text("Course,Is active,Hours\nArt,Y,Mo 8-9\nLaw,Y,Tu 8-9\nZoo,N,We 8-9\n")
+    command = "import", file, "--term", term, "--faculty", 1, "--yes"
+    [example] = [line for line in site.run(*command).splitlines() if "--value" in line]
+    assert "2 unchanged, 1 missing" in site.run(*command, *shlex.split(example))
+    assert "2 unchanged, 1 missing" in site.run(*command)
+    assert "3 unchanged, 0 missing" in site.run(*command, "--forget-answers")
+
+
+def test_columns_chosen_on_the_page_are_kept_on_request(browse, site, term, tmp_path):
+    open_term(site, term, ROOMS, tmp_path)
+    page = browse("/pedir/lista")
+    preview(page, "Ders,Saat\nArte,Lunes 8-9\n", term=term)
+    page.check("#recordar")
+    page.click("Vista previa")
+    send(page, "Reservar aula para un grupo")
+    preview(page, "Ders,Saat\nDerecho,Martes 8-9\n", term=term)
+    assert "columnas guardadas" in page.text("#answers")
+    assert "Derecho" in page.text("#new")
