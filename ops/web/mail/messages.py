@@ -8,7 +8,7 @@ from typing import Final
 from nodes.config.mail import MailConfig
 from ops.text.translations import get_translations
 from ops.web.mail.addresses import address_of_person, is_within_domain, staff_addresses
-from ops.web.mail.notice_texts import describe_notice, describe_term_dates, lacks_room
+from ops.web.mail.notice_texts import describe_notice, describe_term_dates, loses_room
 from ops.web.mail.relay import Draft
 from ops.web.rooms.views.links import request_url
 from projections.rooms.history.store import RequestHistory
@@ -84,7 +84,7 @@ class _MessageWriter:
         described.sort(
             key=lambda notice: (
                 notice.kind != notices.REQUESTED,
-                not lacks_room(notice, self._now),
+                not loses_room(notice, self._now),
                 notice.is_from_term_dates,
             )
         )
@@ -106,7 +106,7 @@ class _MessageWriter:
     def _subject_of(self, own_notices: list[Notice], new_dates: list[str]) -> str:
         if not own_notices:
             return new_dates[0] if len(new_dates) == 1 else self._translate("mail.subject.dates")
-        kinds = {"no_room" if lacks_room(notice, self._now) else notice.kind for notice in own_notices}
+        kinds = {"no_room" if loses_room(notice, self._now) else notice.kind for notice in own_notices}
         kind = kinds.pop() if len(kinds) == 1 else "mixed"
         name = own_notices[0].change.after.full_name
         return self._translate(f"mail.subject.{kind}", count=len(own_notices), name=name)

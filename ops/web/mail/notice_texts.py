@@ -59,7 +59,7 @@ def describe_notice(
         lines += _describe_request(after, translate)
     elif notice.kind in (notices.REJECTED, notices.EXPIRED):
         lines.append(translate("mail.next.request_again"))
-    elif lacks_room(notice, now):
+    elif loses_room(notice, now):
         lines.append(
             translate("mail.next.ask_for_room" if is_personal else "mail.next.find_room", faculty=after.faculty)
         )
@@ -68,8 +68,13 @@ def describe_notice(
     return lines
 
 
-def lacks_room(notice: Notice, now: Moment) -> bool:
-    return notice.kind == notices.CHANGED and net_effect(notice.change, now).unplaced is not None
+def loses_room(notice: Notice, now: Moment) -> bool:
+    """Return whether the change itself leaves a meeting without a room."""
+    if notice.kind != notices.CHANGED:
+        return False
+    effect = net_effect(notice.change, now)
+    new_rooms = [move.to for move in effect.moved] + [meetings.room for meetings in effect.added]
+    return effect.unplaced is not None and None in new_rooms
 
 
 def describe_term_dates(change: BookingStep, translate: Translations) -> Iterator[str]:

@@ -16,7 +16,7 @@ from projections.rooms.commands import (
     Reserve,
     SetTermRules,
 )
-from projections.rooms.directory.events import GrantCreated
+from projections.rooms.directory.events import GrantCreated, RolesAssigned
 from projections.rooms.directory.grants import FEED, PERSON
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
@@ -147,11 +147,12 @@ def test_accounts_are_validated_and_no_part_of_a_retry(campus):
 
 
 def feed(secret, name=EVA, subject=PERSON):
-    return GrantCreated(grant(secret, kind=FEED, subject=subject)._replace(name=name))
+    return GrantCreated(grant(secret, kind=FEED, subject=subject, creator=EVA)._replace(name=name))
 
 
 @pytest.mark.parametrize("by_link", [True, False])
 def test_person_has_one_feed_of_their_own(campus, by_link):
+    campus.change(RolesAssigned(EVA, ("requester",)), actor=OPERATOR)
     eva = holder_of(campus.add(grant("Eva@example.edu", "requester"))) if by_link else BY_EVA._replace(role="")
     results = [campus.change(feed(secret), eva) for secret in ("old", "new", "new", "old")]
     assert results == ["ACCEPTED", "ACCEPTED", "ACCEPTED", "INVALID_GRANT"]

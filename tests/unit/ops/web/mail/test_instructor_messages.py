@@ -57,6 +57,11 @@ def test_closed_room_gives_each_instructor_one_message(campus):
     assert "Nogal instead of Ceiba, October 12.\nCeiba is closed then." in mail[EVA].body
     assert not any(word in mail[EVA].body for word in ("@", "police", "Olga"))
 
+    campus.move(first="2026-10-19")
+    draft = mail_of(campus, replace(NO_MAILBOX, language="es"))[TOM]
+    assert draft.subject == "Reserva de aula modificada: Calculus"
+    assert "Calculus no tiene aula (lunes" in draft.body
+
 
 def test_only_changed_meetings_are_news(campus):
     campus.correct(amendments=(Amendment(1, "Calculus", accounts=(EVA,)),))
