@@ -209,7 +209,7 @@ def test_a_break_and_a_note_reach_whoever_answers(site, lecturer):
         ("fecha=2026-08-28&personas=80", "Only some rooms are open to requests"),
         ("fecha=2026-08-28&desde=21:00", "opening hours"),
         ("fecha=2026-08-28&desde=08:00&hasta=19:00", "7 h"),
-        ("fecha=2026-11-27", "90 days"),
+        ("fecha=2026-11-27", "dates up to November 22"),
     ],
 )
 def test_the_form_names_the_rule_that_removes_free_rooms(site, query, rule):
