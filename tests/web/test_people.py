@@ -146,3 +146,12 @@ def test_a_removed_persons_unlogged_token_is_dropped_and_their_revocation_is_for
     assert store.find(TOKEN, token.hash) is None
     wait_for(lambda: not store.files.revocations() and not store.files.get(TOKEN, token.hash), "forwarded files")
     assert grants_of(site.cluster.directory).log.is_revoked("0123456789")
+
+
+def test_a_persons_page_lists_their_classes_even_without_times_or_rooms(site):
+    options = "--faculty", 1, "--term", "undated", "--account", "teo@example.edu"
+    site.run("request", "Algebra", 1, 0, *options)
+    site.run("request", "Zoology", 900, 0, *options, code=REFUSED)
+    page = site.browse(f"{PEOPLE}?persona=Teo@example.edu", language="en")
+    assert page.texts("#bookings a") == ["Zoology", "Algebra"]
+    assert page.texts("#bookings td:last-child") == ["Needs a room", "Booked"]

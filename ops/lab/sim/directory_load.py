@@ -248,7 +248,7 @@ class DirectoryLoad(RoomsLoad):
         changes: list[events.DirectoryChange] = [
             events.RolesAssigned(ACCOUNT, (self.random.choice((role, REQUESTER_ROLE)),)),
             events.SubjectBound(ACCOUNT, _hash_secret(f"subject {name}")),
-            self.random.choice((events.BindingCleared(ACCOUNT), events.AllBindingsCleared())),
+            *self.random.sample((events.BindingCleared(ACCOUNT), events.AllBindingsCleared()), 2),
             events.PersonRemoved(ACCOUNT),
         ]
         for change in changes:
