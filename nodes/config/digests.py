@@ -52,6 +52,7 @@ def web_digests(config: ClusterConfig) -> dict[str, str]:
     return process_digests(config) | hash_settings(
         {
             "web": (sorted(web.hosts), dict(web.people), web.public_timetable),
+            "web.oidc": web.oidc and web.oidc.access_settings(),
             "mail": mail and (mail.enabled, mail.domain, dict(mail.faculties)),
         }
     )

@@ -38,6 +38,7 @@ from nodes.config.cluster import (
 )
 from nodes.config.jetstream import JetStreamConfig
 from nodes.config.mail import MailConfig
+from nodes.config.oidc import CLIENT_SECRET_FILE, OidcConfig
 from nodes.config.schema import (
     DATES,
     ENGINE,
@@ -177,17 +178,25 @@ def render_toml(config: ClusterConfig, root: Path, *, for_editing: bool = False)
         ]
     if config.web != WebConfig():
         web_entries = [pair for pair in pairs(config.web) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
-        lines += ["", "[web]", *web_entries, f"hosts = {_render_toml_list(config.web.hosts, root)}", "", "[web.people]"]
-        lines += [
-            f"{_render_toml_value(name, root)} = {_render_toml_list(entries, root)}"
-            for name, entries in config.web.people.items()
-        ]
+        lines += ["", "[web]", *web_entries, f"hosts = {_render_toml_list(config.web.hosts, root)}"]
+        lines += _render_table_of_lists("web.people", config.web.people, root)
+    if (oidc := config.web.oidc) is not None:
+        lines += ["", "[web.oidc]", *pairs(oidc), f"domains = {_render_toml_list(oidc.domains, root)}"]
+        lines += _render_table_of_lists("web.oidc.required_claims", oidc.required_claims, root)
+        lines += _render_table_of_lists("web.oidc.requester_claims", oidc.requester_claims, root)
     if config.mail is not None:
         lines += ["", "[mail]", *pairs(config.mail), "", "[mail.faculties]"]
         lines += [f'{faculty_id} = "{address}"' for faculty_id, address in config.mail.faculties.items()]
     if not config.faculties:
         lines.insert(0, "faculties = []")
     return "\n".join(lines) + "\n" + render_faculties(config.faculties, root)
+
+
+def _render_table_of_lists(name: str, table: Mapping[str, Iterable[str]], root: Path) -> list[str]:
+    lines = ["", f"[{name}]"]
+    for key, values in table.items():
+        lines.append(f"{_render_toml_value(key, root)} = {_render_toml_list(values, root)}")
+    return lines
 
 
 def _render_editable_timing(timing: TimingConfig) -> list[str]:
@@ -445,7 +454,21 @@ def _parse_web(value: object, root: Path) -> WebConfig:
         raise ConfigError("web.key" if "key" in values else "web.certificate", "set both web.certificate and web.key")
     for name in values.keys() & {"socket", "certificate", "key"}:
         values[name] = root / values[name]
+    if "oidc" in values:
+        values["oidc"] = _parse_oidc(values["oidc"], root)
     return WebConfig(**values)
+
+
+def _parse_oidc(values: dict[str, Any], root: Path) -> OidcConfig:
+    for key in ("issuer", "client_id", "url", "domains"):
+        if key not in values:
+            raise ConfigError(f"web.oidc.{key}", "is missing")
+    # A private Google account can have a verified address of the university, and outlive the person's employment.
+    if values["issuer"] == "https://accounts.google.com" and "hd" not in values.get("required_claims", ()):
+        raise ConfigError("web.oidc.required_claims", 'must name your Google Workspace, as in {hd = "example.edu"}')
+    values.setdefault("client_secret_file", CLIENT_SECRET_FILE)
+    files = {key: root / values[key] for key in ("client_secret_file", "ca") if key in values}
+    return OidcConfig(**values | files)
 
 
 def _merge_timing(layers: list[_ConfigLayer]) -> TimingConfig:

@@ -245,6 +245,54 @@ def _check_site_url(value: object) -> str:
     return f"{scheme}://{address}"
 
 
+def _check_issuer(value: object) -> str:
+    issuer = _check_encrypted_url(_check_string(value))
+    parts = urlsplit(issuer)
+    if "/.well-known/" in parts.path or parts.query or parts.fragment:
+        raise ValueError("must be the provider's URL without /.well-known/openid-configuration or a query")
+    if parts.hostname == "login.microsoftonline.com" and re.match("/(common|organizations|consumers)", parts.path):
+        raise ValueError("must name your tenant, as in https://login.microsoftonline.com/TENANT-ID/v2.0")
+    return issuer
+
+
+def _check_encrypted_url(url: str) -> str:
+    parts = urlsplit(url)
+    schemes = ("http", "https") if parts.hostname in (HOST, "localhost") else ("https",)
+    if parts.scheme not in schemes or not parts.hostname or parts.port == 0:
+        raise ValueError("must be a URL that begins with https://")
+    return url
+
+
+def _check_sign_in_url(value: object) -> str:
+    return _check_encrypted_url(_check_site_url(value))
+
+
+def _check_domains(value: object) -> tuple[str, ...]:
+    if not isinstance(value, list) or not value or not all(DOMAIN_PATTERN.fullmatch(str(name)) for name in value):
+        raise ValueError('must be a list of domains such as ["example.edu"]')
+    return tuple(str(name).lower() for name in value)
+
+
+def _check_scope(value: object) -> str:
+    if not isinstance(value, str) or "openid" not in value.split():
+        raise ValueError('must be a string that includes openid, such as "openid email groups"')
+    return value
+
+
+def _check_claim_rules(value: object) -> Mapping[str, tuple[str, ...]]:
+    if not isinstance(value, dict) or not all(isinstance(item, str | list) and item for item in value.values()):
+        raise ValueError('must be a table of claims and their values, such as {groups = ["faculty", "staff"]}')
+    rules = {}
+    for claim, accepted in value.items():
+        values = [accepted] if isinstance(accepted, str) else accepted
+        rules[_check_string(claim)] = tuple(map(_check_string, values))
+    return rules
+
+
+def _check_oidc(value: object) -> dict[str, Any]:
+    return validate_table(value, "web.oidc.", OIDC)
+
+
 def _check_mailboxes(value: object) -> Mapping[int, str]:
     if not isinstance(value, dict) or not all(key.isascii() and key.isdecimal() for key in value):
         raise ValueError('must be a table of faculty ids and addresses, such as {1 = "science@example.edu"}')
@@ -468,14 +516,31 @@ WEB: Mapping[str, ConfigKey] = {
     "people": ConfigKey(
         _check_people,
         "table of name = list of principals",
-        "the principals that each signed-in user may act as; other users can only read, or only ask for rooms if "
-        '`"*" = ["requester"]`',
+        "the principals that each signed-in user may act as; a proxy's other users can only read, or only ask for "
+        'rooms if `"*" = ["requester"]`',
     ),
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
     ),
     "certificate": ConfigKey(_check_path, _PATH, "the certificate for HTTPS, followed by those of its issuers (PEM)"),
     "key": ConfigKey(_check_path, _PATH, "its unencrypted private key (PEM)"),
+    "oidc": ConfigKey(_check_oidc, "table", "see [`[web.oidc]`](#weboidc)"),
+}
+_CLAIM_RULES = "table of claim = value or list of values"
+OIDC: Mapping[str, ConfigKey] = {
+    "issuer": ConfigKey(_check_issuer, "`https://` URL", "the provider, exactly as in its tokens; required"),
+    "client_id": ConfigKey(_check_string, _TEXT, "Aulario's id at the provider; required"),
+    "client_secret_file": ConfigKey(_check_path, _PATH, "file with its secret"),
+    "url": ConfigKey(_check_sign_in_url, "`https://HOST`", "where users open the pages; required"),
+    "domains": ConfigKey(_check_domains, "list of domains", "allowed in addresses, without subdomains; required"),
+    "ca": ConfigKey(_check_path, _PATH, "CA certificate file for the provider, if the system does not trust its CA"),
+    "scope": ConfigKey(_check_scope, "names separated by spaces", "the scopes to ask for"),
+    "account_claim": ConfigKey(_check_string, _TEXT, "the claim with a person's address"),
+    "allow_unverified_email": ConfigKey(
+        _check_flag, "`true`, `false`", "accept `email` without `email_verified`; safe only if users cannot edit it"
+    ),
+    "required_claims": ConfigKey(_check_claim_rules, _CLAIM_RULES, "to sign in, each claim needs one of its values"),
+    "requester_claims": ConfigKey(_check_claim_rules, _CLAIM_RULES, "likewise, for an unlisted user to ask for rooms"),
 }
 MAIL: Mapping[str, ConfigKey] = {
     "relay": ConfigKey(_check_relay, "`HOST:PORT`", "the SMTP server; required"),

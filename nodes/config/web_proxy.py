@@ -1,10 +1,12 @@
-"""The `[web]` table of `aulario.toml`: HTTPS, and the university's sign-in proxy."""
+"""The `[web]` table of `aulario.toml`: HTTPS, and the university's sign-in."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
+
+from nodes.config.oidc import OidcConfig
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,6 +18,7 @@ class WebConfig:
     people             the principals that each signed-in user may act as
     public_timetable   whether /horario is served, without sign-in
     certificate, key   the PEM files with which the web interface serves HTTPS; both or neither
+    oidc               the built-in sign-in with OpenID Connect; None if it is turned off
     """
 
     socket: Path | None = None
@@ -24,3 +27,4 @@ class WebConfig:
     public_timetable: bool = False
     certificate: Path | None = None
     key: Path | None = None
+    oidc: OidcConfig | None = None

@@ -21,9 +21,16 @@ from nodes.keys.machine_keys import create_machine_keys, recorded_fingerprints, 
 from nodes.keys.public_keys import PublicKeys, add_to_allow_list
 from nodes.keys.secret_keys import stored_secrets
 from ops.cluster.grants.commands import open_grant_store, warn_if_not_replicated
-from ops.cluster.grants.store import COMPROMISED
+from ops.cluster.grants.store import COMPROMISED, GrantStore
 from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, machine_principals
+from ops.cluster.session_key import (
+    SESSION_KEY_FILE,
+    SESSION_KEY_OWNER,
+    SessionKey,
+    generate_session_key,
+    read_session_key,
+)
 from ops.cluster.status_polling import connected_processes, fetch_cluster_status, fetch_status, process_label
 from ops.config.application_lookup import principal_kinds
 from ops.config.certificate import load_certificate
@@ -51,7 +58,7 @@ class Replacement(msgspec.Struct):
 @click.command("replace-machine")
 @click.argument("name")
 @directory_option
-@click.option("--compromised", is_flag=True, help="Also revoke the links, tokens and feeds created on that machine.")
+@click.option("--compromised", is_flag=True, help="Also revoke that machine's links, tokens, feeds and session key.")
 def replace_machine(name: str, directory: Path, compromised: bool) -> None:
     """Write NAME.bundle for a machine that replaces NAME (a, b, … or witness), at the same address.
 
@@ -76,6 +83,8 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
     if config.servers[0] in machine.servers and not recorded_fingerprints(config.keys, name):
         # Clusters installed without bundles kept the default users' keys on the first machine.
         also_revoke = [key.fingerprint for key in unrecorded_keys if key.principal in LOCAL]
+    exposed_session_key = read_session_key(directory) if compromised and machine.servers else None
+    new_session_key = generate_session_key()
 
     bundle_path, keys_path = Path(f"{name}{bundle.SUFFIX}"), Path(f"{name}.keys")
     with TemporaryDirectory() as contents_name, TemporaryDirectory() as announcement_name:
@@ -85,6 +94,8 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         new_keys = create_machine_keys(keys, machine_principals(machine, config), AllowList(keys))
         revoked = [key.fingerprint for key in replace_machine_keys(keys, name, new_keys, also_revoke)]
         copy_settings(config, directory, machine, contents / bundle.CLUSTER)
+        if exposed_session_key is not None:
+            new_session_key.save(contents / bundle.CLUSTER)
         add_program_ids(contents, machine, program_ids)
         if generation is not None:
             (contents / bundle.GENERATION).write_text(f"{generation}\n", encoding="utf-8")
@@ -97,7 +108,13 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         )
         bundle.pack_bundle(announcement, keys_path)
     _apply_key_replacement(config, name, new_keys, revoked)
-    _list_or_revoke_grants(config, directory, name, compromised=compromised)
+    store = open_grant_store(config, directory)
+    _list_or_revoke_grants(store, name, compromised=compromised)
+    if compromised and machine.servers and store.log.directory.people:
+        echo("warning: the old machine could change people's roles; review `aulario people list`", err=True)
+    if exposed_session_key is not None:
+        new_session_key.save(directory)
+        _revoke_session_key(config, store, exposed_session_key)
     _warn_of_certificate(config, machine, compromised=compromised)
 
     if other_owners := sorted({str(key.principal) for key in unrecorded_keys if key.fingerprint not in revoked}):
@@ -152,9 +169,8 @@ def _apply_key_replacement(
             click.echo(f"new key: {key.principal} {key.fingerprint}")
 
 
-def _list_or_revoke_grants(config: ClusterConfig, directory: Path, name: str, *, compromised: bool) -> None:
+def _list_or_revoke_grants(store: GrantStore, name: str, *, compromised: bool) -> None:
     """List the links, tokens and feeds that were created on a machine, and revoke them if it was compromised."""
-    store = open_grant_store(config, directory)
     grants = store.grants_created_on_machine(name)
     if not grants:
         return
@@ -165,6 +181,15 @@ def _list_or_revoke_grants(config: ClusterConfig, directory: Path, name: str, *,
         click.echo(f"created on machine {name}, and still valid unless you repeat this with --compromised:")
     for grant in grants:
         click.echo(f"  {grant.describe()}")
+
+
+def _revoke_session_key(config: ClusterConfig, store: GrantStore, key: SessionKey) -> None:
+    warn_if_not_replicated(store.revoke_keys(SESSION_KEY_OWNER, [key.fingerprint]), "the session key is revoked")
+    click.echo(f"revoked and replaced the session key {key.fingerprint}, so its users must sign in again")
+    remedy = "replace it at the provider, and on every server's machine"
+    echo(f"warning: the old machine has the client secret of [web.oidc]; {remedy}", err=True)
+    if len(config.servers) > 2:
+        echo(f"next: copy {SESSION_KEY_FILE} to the machines of the other surviving servers", err=True)
 
 
 def _warn_of_certificate(config: ClusterConfig, machine: ClusterMachine, *, compromised: bool) -> None:

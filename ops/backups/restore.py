@@ -21,6 +21,7 @@ from ops.backups.web_files import print_restored_grants, read_web_backup, restor
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
 from ops.cluster.machines.https import config_with_certificate
 from ops.cluster.machines.options import certificate_files, certificate_option, key_option, machine_option
+from ops.cluster.session_key import generate_session_key
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, write_file_atomically
 from ops.config.machines import config_with_hosts, list_machines
@@ -115,6 +116,8 @@ def restore(
             create_program_registry(faculty.data, program_ids.get(faculty.id, {}))
     write_file_atomically(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
     write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
+    if config.web.oidc is not None:
+        generate_session_key().save(directory)
     bundles = {}
     if config.application == ROOMS and len(list_machines(config)) > 1:
         bundles = write_bundles(config, directory, directory, program_ids)
@@ -125,6 +128,8 @@ def restore(
     click.echo(f"{directory}: cluster {config.cluster_id}, {format_count(end_seq, 'event')}")
     print_restored_grants(grants, None if bundles else directory)
     print_restored_people(grants.people)
+    if config.web.oidc is not None:
+        echo("A backup has no client secret. Put it on each server's machine, and check it with `aulario web oidc`.")
     if config.mail is not None:
         click.echo("Mail is turned off. Unless this is a rehearsal, set enabled = true under [mail] in aulario.toml.")
     start = pasteable_command("up", [], pasteable_option("--dir", directory))

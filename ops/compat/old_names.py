@@ -134,5 +134,5 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     "ops.web.rooms.views.request_meetings": {"MeetingRow": "RequestMeetingRow", "RoomRow": "RequestRoomRow"},
     "ops.web.rooms.views.week_grid": {"Block": "GridBlock", "Column": "GridColumn"},
     "ops.web.server": {"Entry": "NavigationEntry", "Part": "WebApp", "Site": "SiteContext"},
-    "ops.web.sessions": {"Gate": "LoginRequiredMiddleware"},
+    "ops.web.sessions": {"Gate": "ops.web.authentication.middleware:LoginRequiredMiddleware"},
 }

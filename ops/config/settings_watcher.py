@@ -101,7 +101,7 @@ def _digests_by_setting(config: ClusterConfig) -> dict[str, str]:
 
 
 def _needs_restart(kind: str, setting: str) -> bool:
-    if setting in ("web.people", "mail"):
+    if setting in ("web.people", "web.oidc", "mail"):
         return False
     if kind == "witness":
         return setting in _WITNESS_SETTINGS

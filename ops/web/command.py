@@ -25,6 +25,7 @@ from ops.terminal.output import JSON, TABLE, output_option, print_rows, printabl
 from ops.terminal.time_zone import local_datetime, warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
 from ops.web.api.token_command import parse_role, token
+from ops.web.oidc_command import oidc
 
 
 def create_sign_in_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
@@ -149,6 +150,7 @@ def link(directory: Path, principals: tuple[Principal, ...], name: str | None) -
 
 
 web.add_command(token)
+web.add_command(oidc)
 
 
 @web.group()

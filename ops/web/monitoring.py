@@ -24,6 +24,7 @@ from nodes.process.jobs import JobStatus
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
+from ops.web.authentication.oidc.sessions import OidcSessions
 from ops.web.https import ReloadingCertificate
 from ops.web.live.log_follower import LogFollower
 from ops.web.mail.sender import RESULTS, MailSender
@@ -41,15 +42,16 @@ def serve_monitoring_endpoints(
     certificate: ReloadingCertificate | None = None,
     mail: MailSender | None = None,
     settings: Callable[[], object] = dict,
+    oidc: OidcSessions | None = None,
 ) -> Iterator[None]:
     """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
             status=lambda: (
-                _build_status(config, directory, interface, follower, certificate) | {"settings": settings()}
+                _build_status(config, directory, interface, follower, certificate, oidc) | {"settings": settings()}
             ),
-            jobs=partial(_list_jobs, certificate, mail),
+            jobs=partial(_list_jobs, certificate, mail, oidc),
             registry=build_registry(_WebMetrics(config, follower), _MailMetrics(mail), response_times),
             ready=lambda: follower.why_not_ready() is None,
         )
@@ -64,10 +66,14 @@ def serve_monitoring_endpoints(
             yield
 
 
-def _list_jobs(certificate: ReloadingCertificate | None, mail: MailSender | None) -> dict[str, JobStatus]:
+def _list_jobs(
+    certificate: ReloadingCertificate | None, mail: MailSender | None, oidc: OidcSessions | None
+) -> dict[str, JobStatus]:
     jobs = {"certificate": certificate.job()} if certificate else {}
     if mail is not None and mail.is_enabled:
         jobs["mail"] = mail.job
+    if oidc is not None and oidc.settings is not None:
+        jobs["oidc"] = oidc.job()
     return jobs
 
 
@@ -77,6 +83,7 @@ def _build_status(
     interface: WebInterfaceConfig,
     follower: LogFollower,
     certificate: ReloadingCertificate | None,
+    oidc: OidcSessions | None,
 ) -> dict[str, Any]:
     client, reason = follower.primary.client, follower.why_not_ready()
     status = {
@@ -84,7 +91,7 @@ def _build_status(
         "name": interface.name,
         "pid": os.getpid(),
         "cluster_id": config.cluster_id,
-        "configuration_digests": web_digests(config),
+        "configuration_digests": web_digests(config) | (oidc.key_digests() if oidc else {}),
         "url": interface.url,
         "ready": reason is None,
         "waits_for": reason,

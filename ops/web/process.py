@@ -165,9 +165,9 @@ def _build_apps(directory: Path, config: ClusterConfig, follower: LogFollower) -
 
 
 def _apply_settings(config: ClusterConfig, directory: Path, people: UserSessions, edited: ClusterConfig) -> None:
-    if (edited.web.people, edited.mail) == (config.web.people, config.mail):
+    if (edited.web.people, edited.web.oidc, edited.mail) == (config.web.people, config.web.oidc, config.mail):
         return
-    people.roles.set_proxy_users(edited.web.people)
+    people.roles.set_configured_people(edited.web.people)
     config.adopt_reloadable_settings(edited)
     if is_run_by_up(directory):
         with suppress(OSError):  # a full disk must not keep a removed person in
@@ -219,7 +219,7 @@ def serve(
     watcher = SettingsWatcher("web", directory, apply=partial(_apply_settings, config, directory, people))
     server = _WebServer(settings, hub, https, mail, watcher)
     monitoring = serve_monitoring_endpoints(
-        config, directory, interface, follower, timed_app.latencies, certificate, mail, watcher.status
+        config, directory, interface, follower, timed_app.latencies, certificate, mail, watcher.status, people.oidc
     )
     with monitoring, suppress(KeyboardInterrupt):
         server.run(listeners)

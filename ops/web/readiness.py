@@ -21,6 +21,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
 from nodes.config.cluster import CHAT
+from nodes.config.oidc import CALLBACK_PATH
 from nodes.process.loop import read_clock
 from ops.cluster.grants.model import FEED_PATH
 from ops.text.translations import get_translations
@@ -28,6 +29,7 @@ from ops.web import sessions
 from ops.web.api.dispatcher import wants_event_stream
 from ops.web.api.problems import RETRY_AFTER_S, unavailable_error
 from ops.web.authentication import UserSessions
+from ops.web.authentication.proxy import proxy_user_name
 from ops.web.chat import landing_page
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import access, log
@@ -36,6 +38,7 @@ from ops.web.rooms.pages.schedules import calendars, public_timetable
 from ops.web.rooms.views.links import BOOKING_PATH
 from ops.web.security_middleware import API_PATH, is_api_call, is_from_proxy
 from ops.web.shared_refreshes import REFRESH_HEADER
+from projections.rooms.domain.attribution import CONSOLE
 
 READY_PATH: Final = "/readyz"
 POSITION_COOKIE_S: Final = 30
@@ -138,19 +141,19 @@ class ReadinessMiddleware:
 
     def _needs_grant(self, scope: Scope) -> bool:
         path = scope["path"]
-        if is_api_call(scope) or path.startswith(FEED_PATH):
+        if is_api_call(scope) or path.startswith(FEED_PATH) or path == CALLBACK_PATH:
             return True
         if path in (sessions.SIGN_IN, READY_PATH):
             return False  # the console's link must work without a primary
         connection = HTTPConnection(scope)
-        if is_from_proxy(scope) and connection.headers.get(sessions.USER_HEADER):
+        if proxy_user_name(connection):
             return True  # otherwise the proxy's users would stay here, and never see their bookings
         cookie = connection.cookies.get(sessions.cookie_name(connection))
         if not cookie:
             return False
         person = self._user_sessions.user_for_cookie(cookie)
         # Signing out needs no primary, but only an interface that knows the session can end it.
-        return person is None or (person.grant_id is not None and path != sessions.SIGN_OUT)
+        return person is None or (person.attribution.via != CONSOLE and path != sessions.SIGN_OUT)
 
 
 def _is_write(scope: Scope) -> bool:
@@ -165,7 +168,7 @@ def _is_poller(scope: Scope) -> bool:
     """Return whether a request is a visitor's or is repeated automatically. Those must not load the primary."""
     if scope["type"] != "http" or scope["path"] in _POLLED_PATHS or scope["path"].startswith(_POLLED_PREFIXES):
         return True
-    if _is_write(scope):
+    if _is_write(scope) or scope["path"] == CALLBACK_PATH:
         return False
     request = Request(scope)
     if is_api_call(scope):

@@ -24,6 +24,7 @@ BODY_BYTES_MAX: Final = 16_000_000
 RESPONSE_HEADER_BYTES_MAX: Final = 64_000
 """Below the proxy's buffer of 64 KiB. A proxy takes larger headers for a failure, and moves all users elsewhere."""
 
+_EXTERNAL_REDIRECT: Final = "aulario.external_redirect"
 _DISCARD_WITHIN_S: Final = 10
 _IP_HOST: Final = re.compile(r"(?:(?P<ipv4>[0-9.]+)|\[(?P<ipv6>[0-9a-f]*:[0-9a-f:.]+)\])(?::(?P<port>[0-9]{1,5}))?")
 _PORT_MAX: Final = 65_535
@@ -55,6 +56,11 @@ def add_security_middleware(app: ASGIApp, hosts: Iterable[str]) -> ASGIApp:
         await (app if _is_addressed_by_ip(scope) else by_name)(scope, receive, send)
 
     return _SecurityMiddleware(check_host)
+
+
+def allow_external_redirect(scope: Scope) -> None:
+    """Let the response to this request redirect to another site."""
+    scope[_EXTERNAL_REDIRECT] = True
 
 
 def _is_addressed_by_ip(scope: Scope) -> bool:
@@ -93,7 +99,8 @@ class _SecurityMiddleware:
                 for name, value in _HEADERS.items():
                     headers.setdefault(name, value)
                 headers.setdefault("Cache-Control", "no-store")
-                if "Location" in headers:  # make absolute redirects (Starlette's and some of ours) relative
+                # Make absolute redirects (Starlette's and some of ours) relative.
+                if "Location" in headers and _EXTERNAL_REDIRECT not in scope:
                     headers["Location"] = urlsplit(headers["Location"])._replace(scheme="", netloc="").geturl()
             await send(message)
 

@@ -36,6 +36,8 @@ from ops.text.translations import (
 )
 from ops.web import sessions
 from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.authentication.middleware import LoginRequiredMiddleware
+from ops.web.authentication.routes import build_routes as build_sign_in_routes
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
@@ -127,11 +129,12 @@ def build_asgi_app(
     site = SiteContext(parts, people)
     exempt_prefixes = [part.own_authentication_path for part in parts if part.own_authentication_path]
     exempt_prefixes += [f"{part.public_path}/" for part in parts if part.public_path]
+    timetable_path = next((part.public_path for part in parts if part.public_path), None)
     routes: list[PageRoute | StreamRoute] = [
         PageRoute("/", _redirect_home, Access.SIGNED_IN),
         PageRoute(sessions.STATUS, _serve_status, Access.PUBLIC),
         StreamRoute("/vivo", _stream_live_updates, Access.STAFF),
-        *sessions.build_routes(render_template),
+        *build_sign_in_routes(render_template, timetable_path),
         *(route for part in parts for route in part.routes),
     ]
     check_access_declared(routes, partial(sessions.needs_session, exempt_prefixes=tuple(exempt_prefixes)))
@@ -143,7 +146,7 @@ def build_asgi_app(
             _mount_static_files("/static", HERE),
         ],
         middleware=[
-            Middleware(sessions.LoginRequiredMiddleware, people=people, exempt_prefixes=exempt_prefixes),
+            Middleware(LoginRequiredMiddleware, people=people, exempt_prefixes=exempt_prefixes),
             Middleware(SharedRefreshMiddleware, hub=site.hub, exempt_prefixes=exempt_prefixes),
         ],
         exception_handlers={

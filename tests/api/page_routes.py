@@ -8,7 +8,8 @@ from itertools import product
 from starlette.routing import Route
 
 from ops.config.directory import config_in_force
-from ops.web import process, server, sessions
+from ops.web import process, server
+from ops.web.authentication.routes import build_routes as build_sign_in_routes
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access
 
@@ -22,7 +23,7 @@ def page_routes(directory):
 
 def routes_of(parts):
     """Return the method and path of every HTTP route outside /api, except those for requesters only."""
-    routes = [*sessions.build_routes(server.render_template), *(route for part in parts for route in part.routes)]
+    routes = [*build_sign_in_routes(server.render_template), *(route for part in parts for route in part.routes)]
     routes = [route for route in routes if route.access is not Access.REQUESTERS]
     return sorted(
         {(method, route.path) for route in routes if isinstance(route, Route) for method in route.methods - {"HEAD"}}

@@ -16,6 +16,7 @@ from nodes.config.cluster import PROFILES, TIMING_ORDERS, ServiceConfig, default
 from nodes.config.file import load
 from nodes.config.jetstream import JetStreamConfig
 from nodes.config.mail import MailConfig
+from nodes.config.oidc import CLIENT_SECRET_FILE, OidcConfig
 
 PAGE: Final = Path(__file__).parents[2] / "docs/reference/configuration.md"
 ROOT: Final = Path("/")
@@ -105,7 +106,13 @@ def _dates() -> str:
 
 
 def _web() -> str:
-    return _part(DEFAULT.web, schema.WEB, socket="", hosts="", people="", certificate="", key="")
+    return _part(DEFAULT.web, schema.WEB, socket="", hosts="", people="", certificate="", key="", oidc="")
+
+
+def _oidc() -> str:
+    without_default = ("issuer", "client_id", "url", "domains", "ca", "required_claims", "requester_claims")
+    defaults = OidcConfig("", "", "", (), ROOT / CLIENT_SECRET_FILE)
+    return _part(defaults, schema.OIDC, **dict.fromkeys(without_default, ""))
 
 
 def _mail() -> str:
@@ -142,7 +149,7 @@ def _table(default_heads: str, keys: Mapping[str, schema.ConfigKey], default: Ca
 TABLES: Final[Mapping[str, Callable[[], str]]] = {
     "top": _top, "timing": _timing, "limits": _limits,
     "servers": _servers, "witness": _witness, "engine": _engine, "faculties": _faculties, "dates": _dates,
-    "web": _web, "mail": _mail, "parts": _parts,
+    "web": _web, "oidc": _oidc, "mail": _mail, "parts": _parts,
 }  # fmt: skip
 
 

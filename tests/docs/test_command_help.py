@@ -28,7 +28,7 @@ EXPECTED = {
     "chat group add", "chat group remove", "chat group list", "chat person add", "chat person remove",
     "chat person join", "chat person leave", "chat person show", "chat person list", "chat person link",
     "engine fill", "engine serve", "metrics", "mail test",
-    "keys new", "keys list", "keys allow", "keys revoke", "keys rotate", "web link",
+    "keys new", "keys list", "keys allow", "keys revoke", "keys rotate", "web link", "web oidc",
     "web calendar new", "web calendar list", "web calendar revoke",
     "web token new", "web token list", "web token revoke",
 }  # fmt: skip

@@ -49,7 +49,7 @@ def test_edit_ends_only_that_persons_open_connections(site):
     config = config_in_force(site.cluster.directory)
     sessions = UserSessions(config, site.cluster.directory)
     people = [sessions.user_for_proxy_name(name) for name in (OPERATOR, COORDINATOR)]
-    sessions.roles.set_proxy_users({name: roles for name, roles in config.web.people.items() if name != OPERATOR})
+    sessions.roles.set_configured_people({name: roles for name, roles in config.web.people.items() if name != OPERATOR})
     assert [sessions.is_session_valid(person) for person in people] == [False, True]
 
 

@@ -53,6 +53,8 @@ WITHOUT_SESSION = {
     "POST /chat/{name}/salir",
     "WEBSOCKET /chat/{name}/vivo",
     "GET /entrar",
+    "GET /entrar/oidc",
+    "GET /entrar/oidc/callback",
     "POST /entrar",
     "POST /idioma",
     "POST /salir",

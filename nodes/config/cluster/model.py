@@ -350,8 +350,8 @@ class ClusterConfig:
         object.__setattr__(self, "logged", settings)
 
     def adopt_reloadable_settings(self, edited: ClusterConfig) -> None:
-        """Replace `[web.people]` and `[mail]` in place, because they apply without a restart."""
-        object.__setattr__(self, "web", replace(self.web, people=edited.web.people))
+        """Replace `[web.people]`, `[web.oidc]` and `[mail]` in place, because they apply without a restart."""
+        object.__setattr__(self, "web", replace(self.web, people=edited.web.people, oidc=edited.web.oidc))
         object.__setattr__(self, "mail", edited.mail)
 
     def service_config(self, name: str) -> ServiceConfig:

@@ -16,6 +16,7 @@ BACKUP_AGE_MAX_S: Final = 2 * DAY_S
 _TEXTS_BY_JOB: Final = {
     "backup": ("backup_failed", "repeat_backup"),
     "mail": ("mail_failed", "test_mail"),
+    "oidc": ("oidc_failed", "check_oidc"),
     "snapshot": ("snapshot_failed", "check_snapshots"),
 }
 

@@ -8,6 +8,7 @@ from typing import Final
 from nodes.keys.allow_list import PROCESS_KINDS
 from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
+from ops.cluster.session_key import SESSION_KEY_FILE
 from ops.cluster.status_polling import Plain
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
@@ -106,11 +107,18 @@ def _pending_settings(process: Plain) -> set[str]:
 
 def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
     for machine, (labels, settings) in _find_outliers(cluster, "configuration_digests").items():
+        if SESSION_KEY_FILE in settings:
+            settings.remove(SESSION_KEY_FILE)
+            copy_key = Text("copy_session_key", file=SESSION_KEY_FILE)
+            yield DetectedCause(Text("session_key_differs", machine=machine), machine, [copy_key], is_warning=True)
+        if not settings:
+            continue
         problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
         restart = "restart_later" if cluster.must_keep_running(labels) else "restart"
         step = [Text("correct_settings")]
-        # A web interface applies `[web.people]` and `[mail]` itself, and reports any other edit of `[web]`.
-        reloads = set(settings) <= {"web", "mail"} and all(cluster.processes[label].get("settings") for label in labels)
+        # A web interface applies `[web.people]`, `[web.oidc]` and `[mail]` itself, and reports other edits of `[web]`.
+        is_reloadable = set(settings) <= {"web", "web.oidc", "mail"}
+        reloads = is_reloadable and all(cluster.processes[label].get("settings") for label in labels)
         if not reloads:
             step.append(Text(restart, processes=abbreviate_list(labels)))
         blocks = _has_blocked_link(cluster, labels) and any(name in _CONNECTION_SETTINGS for name in settings)

@@ -55,6 +55,10 @@ class GrantLog:
         """Return whether the primary may have grants that were not read here."""
         return False
 
+    def teaches_in_open_term(self, account: str) -> bool:
+        """Return whether an account teaches in a term that is open to everyone. A command reads no bookings."""
+        return False
+
     def wait_for_receipt(self, receipt: Receipt) -> None:
         """Wait until `directory` has a change. A command reads it only once, so it does not wait."""
 

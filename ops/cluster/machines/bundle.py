@@ -3,7 +3,7 @@
 A bundle is the line `aulario-bundle FORMAT SHA256`, followed by a ZIP archive that has this checksum:
 
     cluster/      files for the cluster's directory: `aulario.toml`, `machine`, any room list, and for a server
-                  any certificate and its key in `tls/`
+                  any certificate and its key in `tls/`, and any client secret and session key in `oidc/`
     keys/         the cluster's public keys, and this machine's secret keys
     programs/ID   the program ids of a faculty that runs on this machine
     log/          after a restore, the backup's events; only in the bundle of the preferred server

@@ -16,6 +16,7 @@ from nodes.keys.machine_keys import create_machine_keys, replace_machine_keys
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from ops.cluster.machines import bundle
+from ops.cluster.session_key import SESSION_KEY_FILE
 from ops.config.directory import RESTORED_FROM_FILE, config_path
 from ops.config.machines import MACHINE_FILE, ClusterMachine, list_machines
 from ops.log.program_ids import ProgramIds
@@ -51,6 +52,10 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachin
         files += config.mail.password_file, config.mail.ca
     if machine.servers:
         files += config.web.certificate, config.web.key
+    if config.web.oidc is not None and machine.servers:
+        # A restored cluster lacks these files, and runs without this sign-in until it has them.
+        oidc_files = config.web.oidc.client_secret_file, config.web.oidc.ca, directory / SESSION_KEY_FILE
+        files += [path for path in oidc_files if path is not None and path.exists()]
     if (directory / RESTORED_FROM_FILE).exists():
         files.append(directory / RESTORED_FROM_FILE)
 

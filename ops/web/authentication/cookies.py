@@ -1,7 +1,7 @@
 """Internal: sign session cookies, and remember those that were signed out.
 
 web/key.toml          this machine's secret for signing cookies
-web/signed-out/HASH   a session that has ended, named by the SHA-256 of its cookie
+web/signed-out/HASH   a session that has ended, named by the SHA-256 of its cookie or id
 """
 
 from __future__ import annotations

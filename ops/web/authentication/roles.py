@@ -1,4 +1,4 @@
-"""Internal: the roles of a person whom the university's sign-in has identified."""
+"""Internal: the roles of a person whom a proxy or an OpenID Connect provider has identified."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from nodes.rooms.principals import KINDS, REQUESTER, Principal
 from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
 from ops.web.authentication.local_keys import LocalKeys
-from ops.web.authentication.user import SignedInUser
+from ops.web.authentication.user import BLOCKED, NO_ROLE, OidcSession, SignedInUser
 
 _NAMED_KINDS: Final = {
     **KINDS,
@@ -31,31 +31,73 @@ class RoleResolver:
     def __init__(self, config: ClusterConfig, grants: GrantStore, keys: LocalKeys) -> None:
         self._grants = grants
         self._keys = keys
-        self.set_proxy_users(config.web.people)
+        self.set_configured_people(config.web.people)
 
-    def set_proxy_users(self, people: Mapping[str, Iterable[str]]) -> None:
+    def set_configured_people(self, people: Mapping[str, Iterable[str]]) -> None:
         """Apply a `[web.people]` table. Raises ConfigError, and then changes nothing."""
-        self._principals_by_proxy_user = dict(_parse_people(people))
+        configured = dict(_parse_people(people))
+        users_by_chat_name: dict[str, list[str]] = {}
+        for user, identities in configured.items():
+            for identity in identities:
+                if identity.kind in PERSONS:
+                    users_by_chat_name.setdefault(identity.name, []).append(user)
+        self._configured, self._users_by_chat_name = configured, users_by_chat_name
 
-    def user_for_proxy_name(self, name: str) -> SignedInUser:
-        """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        listed, default = entries = self.proxy_entries(name)
-        roles = [identity for identity in self._keys.local_principals() if identity in listed]
+    def resolve_user(self, name: str, oidc_session: OidcSession | None = None) -> SignedInUser:
+        """Return a person with their current roles. Without `oidc_session`, they are a proxy's user.
+
+        The first of these decides: a block, the roles in the log, those in `[web.people]`, and the default.
+        """
+        user = SignedInUser(None, "", (), name, role_sources=self.role_sources(name), oidc_session=oidc_session)
+        logged = self._grants.log.directory.person(name)
+        if logged.is_blocked:
+            return user._replace(refusal=BLOCKED)
+
+        configured = self._configured_identities(name)
+        roles = [principal(role, _NAMED_KINDS) for role in logged.roles] or self._usable_roles(configured)
+        if not roles and self._is_requester_by_default(name, oidc_session):
+            roles = [REQUESTER]
+        # A user without roles is a reader. A proxy can be limited to staff, but a provider also signs in students.
+        if not roles and oidc_session is not None:
+            user = user._replace(refusal=NO_ROLE)
+        chat_roles = [identity for identity in configured if identity.kind in PERSONS]
+        return user._replace(identities=(*self._keys.with_implied_roles(roles), *chat_roles))
+
+    def role_sources(self, name: str) -> tuple[object, ...]:
+        """Return the entries that a person's roles come from. Comparing them is cheap enough for each live update."""
+        logged = self._grants.log.directory.person(name)
+        default = self._configured_identities(_UNLISTED_USERS)
+        return logged.roles, logged.session_generation, self._configured_identities(name), default
+
+    def chat_session_generation(self, chat_name: str) -> int | None:
+        """Return a number that rises when a user of a chat identity is removed, or None if all of them are blocked."""
+        users = self._users_by_chat_name.get(chat_name, [chat_name])
+        people = [self._grants.log.directory.person(user) for user in users]
+        if all(person.is_blocked for person in people):
+            return None
+        return sum(person.session_generation for person in people)
+
+    def _configured_identities(self, name: str) -> tuple[Principal, ...]:
+        return self._configured.get(_user_key(name), ())
+
+    def _usable_roles(self, configured: tuple[Principal, ...]) -> list[Principal]:
+        """Return the configured roles that have an allowed key or need none."""
+        if not configured:
+            return []
+        roles = [identity for identity in self._keys.local_principals() if identity in configured]
         if self._grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
-            keys = {owner: self._keys.allowed_fingerprint(owner) for owner in listed if owner.kind in ROLES}
+            keys = {owner: self._keys.allowed_fingerprint(owner) for owner in configured if owner.kind in ROLES}
             roles += [owner for owner, key in keys.items() if key and owner not in roles]
             roles = [owner for owner in roles if not self._grants.is_key_revoked(owner, keys[owner])]
-        if not roles and REQUESTER in (*listed, *default):
-            roles = [REQUESTER]
-        chat_roles = [identity for identity in listed if identity.kind in PERSONS]
-        return SignedInUser(None, "", (*self._keys.with_implied_roles(roles), *chat_roles), name, proxy_entries=entries)
+        return [REQUESTER] if not roles and REQUESTER in configured else roles
 
-    def proxy_entries(self, name: str) -> tuple[tuple[Principal, ...], tuple[Principal, ...]]:
-        people = self._principals_by_proxy_user
-        return people.get(_proxy_user_key(name), ()), people.get(_UNLISTED_USERS, ())
+    def _is_requester_by_default(self, name: str, oidc_session: OidcSession | None) -> bool:
+        if oidc_session is None:
+            return REQUESTER in self._configured_identities(_UNLISTED_USERS)
+        return oidc_session.has_requester_claims or self._grants.log.teaches_in_open_term(name)
 
 
-def _proxy_user_key(name: str) -> str:
+def _user_key(name: str) -> str:
     """Return the key of a user in `[web.people]`. Providers keep an address's capitals, which mean nothing."""
     # Other names are compared exactly: a password file may have both `Ana` and `ana`.
     return name.lower() if "@" in name and name.isascii() else normalize_nfc(name)
@@ -64,6 +106,6 @@ def _proxy_user_key(name: str) -> str:
 def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:
     for name, identities in people.items():
         try:
-            yield _proxy_user_key(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
+            yield _user_key(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
         except ValueError as error:
             raise ConfigError(f"web.people.{name}", str(error)) from None

@@ -2,19 +2,35 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, Principal, faculty
 from ops.cluster.grants.model import AccessGrant
 from projections.rooms.domain import term_rules
-from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
+from projections.rooms.domain.accounts import account_of
+from projections.rooms.domain.attribution import CONSOLE, OIDC, PROXY, Attribution
+
+NO_ROLE: Final = "no_role"
+BLOCKED: Final = "blocked"
+OTHER_SUBJECT: Final = "other_subject"
+
+
+class OidcSession(NamedTuple):
+    """The contents of a session's cookie. `generation` is the account's `session_generation` at sign-in."""
+
+    id: str
+    account: str
+    subject_hash: str
+    has_requester_claims: bool
+    generation: int
+    expires_s: int
 
 
 class SignedInUser(NamedTuple):
-    """The holder of a `grant`, a console session tied to the key of `principal`, or a `name` from the proxy.
+    """The holder of a `grant`, a console session tied to the key of `principal`, or a `name` from a proxy or provider.
 
-    `code_hash` identifies the link that began a session. `proxy_entries` are the entries of `[web.people]` that
-    applied, so that an edit ends the person's open connections.
+    `code_hash` identifies the link that began a session. `role_sources` are the entries that gave a `name` its roles,
+    so that a change ends the person's open connections. With a `refusal`, the room pages treat the person as a visitor.
     """
 
     principal: Principal | None
@@ -24,7 +40,14 @@ class SignedInUser(NamedTuple):
     other_keys: tuple[tuple[Principal, str], ...] = ()
     grant: AccessGrant | None = None
     code_hash: str = ""
-    proxy_entries: tuple[tuple[Principal, ...], ...] = ()
+    role_sources: tuple[object, ...] = ()
+    oidc_session: OidcSession | None = None
+    oidc_cookie: str = ""
+    refusal: str = ""
+
+    @property
+    def is_from_proxy(self) -> bool:
+        return self.attribution.via == PROXY
 
     @property
     def audit_name(self) -> str:
@@ -34,12 +57,11 @@ class SignedInUser(NamedTuple):
     @property
     def account(self) -> str:
         """The person's full address in lower case. It is empty if their name is no address."""
-        name = self.grant.name if self.grant else self.name or ""
-        return term_rules.owner_of(name) if "@" in name else ""
+        return account_of(self.grant.name if self.grant else self.name or "")
 
     @property
     def grant_id(self) -> str | None:
-        """The id of the person's link or token. A console session and a proxy's user have none."""
+        """The id of the person's link or token. Other sessions have none."""
         return self.grant.id if self.grant else None
 
     @property
@@ -47,6 +69,8 @@ class SignedInUser(NamedTuple):
         """How the log names this person."""
         if self.grant is not None:
             return Attribution(self.grant.name, self.grant.kind, self.grant.id)
+        if self.oidc_session is not None:
+            return Attribution(self.audit_name, OIDC)
         return Attribution(self.audit_name, CONSOLE if self.name is None else PROXY)
 
     @property

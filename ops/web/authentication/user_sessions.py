@@ -19,6 +19,7 @@ from ops.web.authentication.console import ConsoleSessions
 from ops.web.authentication.cookies import SignedOutCookies
 from ops.web.authentication.local_keys import LocalKeys
 from ops.web.authentication.named_links import NamedLinks
+from ops.web.authentication.oidc.sessions import COOKIE_PREFIX, OidcSessions
 from ops.web.authentication.roles import RoleResolver
 from ops.web.authentication.user import SignedInUser
 
@@ -39,6 +40,7 @@ class UserSessions:
         self._signed_out = SignedOutCookies(directory)
         self._console = ConsoleSessions(directory, self.keys, self._audit_trail)
         self.links = NamedLinks(directory, self.grants, self.keys, self._audit_trail)
+        self.oidc = OidcSessions(config, directory, self.grants, self.roles, self._audit_trail)
 
     @property
     def sign_in_link_command(self) -> str:
@@ -62,29 +64,34 @@ class UserSessions:
         return self._console.sign_in(code) or self.links.sign_in(code)
 
     def sign_out(self, person: SignedInUser, cookie: str) -> bool:
-        """End a session, and return False if other machines still accept it. Raises OSError."""
-        self.record_in_audit_trail(person, "signed out")
+        """End a session, and return False if a link's revocation has not reached the primary. Raises OSError."""
+        if not person.refusal:
+            self.record_in_audit_trail(person, "signed out")
         if person.grant is not None:
             return self.grants.revoke([person.grant], person.attribution, SIGNED_OUT)
-        self._signed_out.add(cookie)
+        self._signed_out.add(person.oidc_session.id if person.oidc_session else cookie)
         return True
 
     def user_for_cookie(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
         if not cookie:
             return None
+        if cookie.startswith(COOKIE_PREFIX):
+            return self.oidc.user_for_cookie(cookie)
         person = self._console.user_for_cookie(cookie)
         if person is None:
             return self.links.user_for_cookie(cookie)
         return None if cookie in self._signed_out else person
 
     def user_for_proxy_name(self, name: str) -> SignedInUser:
-        return self.roles.user_for_proxy_name(name)
+        return self.roles.resolve_user(name)
 
     def is_session_valid(self, person: SignedInUser) -> bool:
-        """Return whether a person's session is still valid, that is, its grant and keys have not been revoked."""
+        """Return whether a person's session is still valid, with the same roles."""
         if person.grant is not None:
             return self.grants.find(person.grant.kind, person.grant.hash) is not None
+        if person.oidc_cookie and self.oidc.verify_cookie(person.oidc_cookie) is None:
+            return False
         if person.principal is None:
-            return person.proxy_entries == self.roles.proxy_entries(person.name or "")
+            return person.role_sources == self.roles.role_sources(person.name or "")
         return self.keys.are_keys_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})

@@ -27,7 +27,7 @@ from ops.web.chat.websocket_session import SharedChatState, WebSocketSession
 from ops.web.forms import read_form
 from ops.web.routes import Access, PageRoute, StreamRoute
 from ops.web.server import NavigationEntry, WebApp, get_site_context, render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import identified_user
 
 PATH: Final = f"/{CHAT}/"
 TRY_LATER: Final = 1013
@@ -41,13 +41,17 @@ def build_app(chat_state: SharedChatState) -> WebApp:
     message_reader: MessageHistoryReader
 
     def authenticated_principal(connection: HTTPConnection) -> Principal | None:
-        """Return the person authenticated for this chat page by the university's proxy or a session cookie, if any."""
+        """Return the person authenticated for this chat page by the university's sign-in or a cookie, if any."""
         name = connection.path_params["name"]
-        person = current_user(connection)
-        by_proxy = next((each for each in people.principals_for_proxy_user(person) if each.name == name), None)
-        if person and by_proxy and not get_site_context(connection).sessions.is_session_valid(person):
+        generation = _session_generation(connection)
+        if generation is None:
             return None
-        return by_proxy or people.principal_for_cookie(name, connection.cookies.get(_cookie_name(connection), ""))
+        person = identified_user(connection)
+        by_account = next((each for each in people.principals_for_account(person) if each.name == name), None)
+        if person and by_account and not get_site_context(connection).sessions.is_session_valid(person):
+            return None
+        cookie = connection.cookies.get(_cookie_name(connection), "")
+        return by_account or people.principal_for_cookie(name, cookie, generation)
 
     def render_sign_in_form(request: Request, status: int, code: str = "", error: str | None = None) -> Response:
         return render_template(
@@ -67,12 +71,13 @@ def build_app(chat_state: SharedChatState) -> WebApp:
         principal = authenticated_principal(request)
         if principal is None:
             return render_sign_in_form(request, 200)
-        has_session = principal not in people.principals_for_proxy_user(current_user(request))
+        has_session = principal not in people.principals_for_account(identified_user(request))
         return render_template(request, "chat/chat.html", person=None, who=principal, has_session=has_session)
 
     async def sign_in(request: Request) -> Response:
         name, code = request.path_params["name"], str((await read_form(request)).get("code", ""))
-        cookie = await run_in_threadpool(people.sign_in, name, code)
+        generation = _session_generation(request)
+        cookie = None if generation is None else await run_in_threadpool(people.sign_in, name, code, generation)
         if cookie is None:
             return render_sign_in_form(request, 403, code, "chat.sign_in.wrong_code")
         response = RedirectResponse(chat_page_path(name), 303)
@@ -126,6 +131,10 @@ def build_app(chat_state: SharedChatState) -> WebApp:
         lifespan=lifespan,
         own_authentication_path=PATH,
     )
+
+
+def _session_generation(connection: HTTPConnection) -> int | None:
+    return get_site_context(connection).sessions.roles.chat_session_generation(connection.path_params["name"])
 
 
 def _cookie_name(connection: HTTPConnection) -> str:

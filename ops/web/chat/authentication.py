@@ -1,7 +1,7 @@
 """Authentication for chat pages.
 
 Each person has their own path and cookie, so one browser can have several people's pages open. This keeps windows
-apart, but is not a security boundary between people who share a browser. People authenticated by the university's proxy
+apart, but is not a security boundary between people who share a browser. People who use the university's sign-in
 need neither a link nor a cookie.
 """
 
@@ -21,6 +21,7 @@ from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ANNOUNCER, ChatLocation
 from ops.cluster.sign_in_codes import create_sign_in_code, redeem_sign_in_code
 from ops.web.authentication import SignedInUser, load_cookie_signer
+from ops.web.authentication.user import BLOCKED
 
 SESSION_S: Final = 30 * 24 * 3600
 
@@ -51,7 +52,7 @@ class ChatUserSessions:
         load_secret(self._key_directory, person)  # raises if there is no such person
         return create_sign_in_code(self._cluster_directory, str(person), expires=False)
 
-    def sign_in(self, name: str, code: str) -> str | None:
+    def sign_in(self, name: str, code: str, generation: int = 0) -> str | None:
         """Exchange a single-use sign-in code for a session cookie for the chat page of the person `name`.
 
         Return None if the code is invalid or was issued to someone else, or if the person's key is no longer allowed.
@@ -60,29 +61,39 @@ class ChatUserSessions:
         owner = _parse_person(redeem_sign_in_code(self._cluster_directory, code, expires=False) or "")
         if owner is None or owner.name != name or not self._has_allowed_key(owner):
             return None
-        cookie = self._cookie_signer.dumps([str(owner), self._fingerprints_by_principal[owner]])
+        cookie = self._cookie_signer.dumps([str(owner), self._fingerprints_by_principal[owner], generation])
         assert isinstance(cookie, str)
         return cookie
 
-    def principal_for_cookie(self, name: str, cookie: str) -> Principal | None:
-        """Return the person that a session cookie identifies, if it is for `name`'s page and their key is allowed."""
+    def principal_for_cookie(self, name: str, cookie: str, generation: int = 0) -> Principal | None:
+        """Return the person that a session cookie identifies, if it is for `name`'s page and their key is allowed.
+
+        A cookie from before `generation` has ended; see `RoleResolver.chat_session_generation`.
+        """
         try:
-            text, fingerprint = self._cookie_signer.loads(cookie, max_age=SESSION_S)
+            text, fingerprint, *rest = self._cookie_signer.loads(cookie, max_age=SESSION_S)
         except (BadData, ValueError, TypeError):
+            return None
+        cookie_generation = rest[0] if rest else 0  # older cookies have none
+        if cookie_generation < generation:
             return None
         owner = _parse_person(text)
         is_same = owner is not None and owner.name == name and self._is_key_allowed(owner, fingerprint)
         return owner if is_same else None
 
-    def principals_for_proxy_user(self, person: SignedInUser | None) -> Sequence[Principal]:
-        """Return the chat identities (principals) of a person authenticated by the university's proxy.
+    def principals_for_account(self, person: SignedInUser | None) -> Sequence[Principal]:
+        """Return the chat identities (principals) of a person who used the university's sign-in.
 
-        These are the principals listed in the configuration, or else the user with the same name.
+        These are the principals listed in the configuration, or else, behind a proxy, the user with the same name.
         """
-        if person is None or person.name is None:
+        if person is None or person.name is None or person.refusal == BLOCKED:
             return ()
         identities = [identity for identity in person.identities if identity.kind in PERSONS]
-        if not identities and (same_name := _parse_person(f"{USER}:{normalize_nfc(person.name)}")):
+        if (
+            not identities
+            and person.is_from_proxy
+            and (same_name := _parse_person(f"{USER}:{normalize_nfc(person.name)}"))
+        ):
             identities = [same_name]
         return [identity for identity in identities if self._has_allowed_key(identity)]
 

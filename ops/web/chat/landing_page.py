@@ -33,7 +33,7 @@ def chat_page_path(name: str) -> str:
 
 def may_use_chat(people: ChatUserSessions, person: SignedInUser) -> bool:
     """Return whether a user can create chat links, or has a chat identity."""
-    return operator_principal(person) is not None or bool(people.principals_for_proxy_user(person))
+    return operator_principal(person) is not None or bool(people.principals_for_account(person))
 
 
 def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
@@ -53,7 +53,7 @@ def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
             links=links,
             count=len(matches),
             people=matches[:SHOWN_MAX],
-            own=people.principals_for_proxy_user(current_user(request)),
+            own=people.principals_for_account(current_user(request)),
             is_operator=True,
             page_path=chat_page_path,
         )
@@ -65,7 +65,7 @@ def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
         return f"{host}{chat_page_path(person.name)}#{people.create_sign_in_code(person)}"
 
     async def show_landing_page(request: Request) -> Response:
-        identities = people.principals_for_proxy_user(current_user(request))
+        identities = people.principals_for_account(current_user(request))
         if operator_principal(current_user(request)) is not None:
             return await run_in_threadpool(render_people_page, request, request.query_params.get("q", ""), {})
         if len(identities) == 1:

@@ -28,5 +28,8 @@ class FollowedGrantLog(GrantLog):
             return True
         return not self.is_complete() or (self.is_active and self._follower.why_not_ready() is not None)
 
+    def teaches_in_open_term(self, account: str) -> bool:
+        return self._follower.history.teaches_in_open_term(account)
+
     def wait_for_receipt(self, receipt: Receipt) -> None:
         self._follower.wait_for_receipt_from_thread(receipt)

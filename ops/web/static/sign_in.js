@@ -13,5 +13,7 @@ function enter() {
 
 const kept = JSON.parse(sessionStorage.getItem("form")); // must match forms.js
 if (kept) document.getElementById("sign-in").elements.to.value = kept.page;
+const oidc = document.getElementById("oidc");
+if (kept && oidc) oidc.search = new URLSearchParams({ to: kept.page });
 addEventListener("hashchange", enter);
 enter();

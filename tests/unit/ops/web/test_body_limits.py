@@ -13,12 +13,12 @@ import pytest
 from es.limits import ENTRY_BYTES_MAX
 from nodes.imports.files.workbook import ROWS_MAX
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.web import sessions
 from ops.web.actions.uploads import MEMORY_BYTES_MAX, Uploads
 from ops.web.api import app as api_app
 from ops.web.api.problems import ApiError
 from ops.web.api.validation import parse_body
 from ops.web.authentication import UserSessions
+from ops.web.authentication.routes import build_routes as build_sign_in_routes
 from ops.web.forms import FORM_BYTES_MAX
 from ops.web.rooms import app as rooms_app
 from ops.web.server import render_template
@@ -74,7 +74,7 @@ def upload(content):
 
 
 def test_no_route_reads_more_than_the_limit_of_a_form(site):
-    routes = [*sessions.build_routes(render_template)]
+    routes = [*build_sign_in_routes(render_template)]
     for app in (rooms_app, api_app):
         routes += app.build_app(site.config, site.directory, site.follower).routes
     paths = [route.path for route in routes if "POST" in route.methods]

@@ -1,0 +1,349 @@
+"""The built-in sign-in with OpenID Connect, against a certified provider."""
+
+import re
+import time
+from contextlib import ExitStack, contextmanager
+from tempfile import TemporaryDirectory
+from types import SimpleNamespace
+from urllib.parse import urlencode
+
+import httpx2
+import pytest
+from playwright.sync_api import expect
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import connect, unix_connect
+
+from nodes.keys.principals import Principal
+from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory
+from ops.cluster.session_key import SESSION_KEY_FILE, read_session_key
+from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.config.directory import config_in_force
+from ops.lab.scratch_directory import find_free_base_port
+from ops.web.authentication.oidc import sessions
+from ops.web.live.grant_log import FollowedGrantLog
+from ops.web.sessions import LOAD_ANEW
+from tests.api.page_routes import urls_of
+from tests.process.running_cluster import WITHIN_S, aulario, wait_for
+from tests.web.certified_provider import CLIENT_SECRET, certified_provider, claims_of, sign_in_with_browser
+from tests.web.client import URLENCODED, Client
+from tests.web.in_process import in_process_cluster
+from tests.web.requesters import ProxyClient, ask, init_with_proxy, linked_requester, open_term
+from tests.web.site import Site
+from tests.web.test_requester_access import PARAMETERS, all_routes, websocket_status
+
+TABLE = """"talker@example.edu" = ["user:talker"]
+
+[web.oidc]
+issuer = "{issuer}"
+client_id = "aulario"
+url = "{url}"
+domains = ["Example.edu"]
+requester_claims = {{ groups = "lecturers" }}
+"""
+LECTURER = {"groups": ["library", "lecturers"]}
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("oidc") / "c"
+    with TemporaryDirectory() as sockets, ExitStack() as stack:
+        init_with_proxy(directory, f"{sockets}/web.sock")
+        config = config_in_force(directory)
+        chat = config_in_force(ensure_chat_directory(config, directory))
+        create_and_allow_keys(chat.keys, [Principal("user", "talker"), Principal("user", "student@example.edu")])
+        running = Site(stack.enter_context(in_process_cluster(directory)))
+        open_term(running)
+        # For a browser, localhost and 127.0.0.1 are different sites.
+        issuer = f"http://localhost:{find_free_base_port(1)}"
+        stack.enter_context(certified_provider(directory.parent, issuer, running.url))
+        with (directory / "aulario.toml").open("a") as file:
+            file.write(TABLE.format(issuer=issuer, url=running.url))
+        (directory / "oidc").mkdir()
+        (directory / "oidc/client-secret").write_text(f"\ufeff{CLIENT_SECRET}\r\n")
+        assert f"redirect URL: {running.url}/entrar/oidc/callback" in running.run("web", "oidc")
+        wait_for(lambda: running.browse("/entrar", signed_in=False).count("#oidc"), "the settings to apply")
+        yield running
+
+
+def authenticate(site, name, to="/", **claims):
+    """Sign in at the provider. Return a client with the attempt's cookie, and the callback that it has yet to open."""
+    page = Client(site.url, "en")
+    with httpx2.Client(verify=False, trust_env=False, timeout=WITHIN_S) as http:
+        start = http.get(f"{site.url}/entrar/oidc", params={"to": to})
+        page.cookies.update(start.cookies)
+        form = http.send(start.next_request, follow_redirects=True)
+        answer = http.get(form.url, params={"claims": claims_of(name, **claims)})
+        return page, http.send(answer.next_request).headers["Location"]
+
+
+def sign_in(site, name, to="/", **claims):
+    page, callback = authenticate(site, name, to, **claims)
+    page.goto(callback)
+    return page
+
+
+def is_signed_in(page):
+    return page.get("/sesion").status == 204
+
+
+def last_seq(site):
+    return site.cluster.active()["seq"]
+
+
+@contextmanager
+def edited(site, file, pattern, replacement):
+    """Edit a file of the cluster for the duration of a block, or delete it if `replacement` is None."""
+    path = site.cluster.directory / file
+    original = path.read_text()
+    if replacement is None:
+        path.unlink()
+    else:
+        path.write_text(re.sub(pattern, replacement, original))
+    try:
+        site.cluster.status()  # a web interface reads its settings before it reports them
+        yield
+    finally:
+        path.write_text(original)
+        site.cluster.status()
+
+
+def test_lecturer_returns_to_the_page_and_needs_a_password_after_signing_out(site, visit):
+    page = visit("/aulas/semana?aula=A-1&fecha=2026-08-26", signed_in=False)
+    visit.check_look(page, "sign-in-oidc")
+    sign_in_with_browser(page, "Eva", **LECTURER)
+    assert page.url == f"{site.url}/aulas/semana?aula=A-1&fecha=2026-08-26"
+    expect(page.locator(".who .name")).to_have_text("eva@example.edu")
+    [cookie] = page.context.cookies(f"{site.url}/entrar/oidc/callback")
+    assert cookie["httpOnly"]
+    copy = Client(site.url)
+    copy.cookies[cookie["name"]] = cookie["value"]
+    assert is_signed_in(copy)
+
+    page.get_by_role("button", name="Salir").click()
+    page.locator("#oidc").click()
+    expect(page.locator("[name=claims]")).to_be_visible()
+    assert not is_signed_in(copy)
+
+
+def test_student_is_told_why_and_finds_the_timetable(site, visit):
+    page = visit("/registro", signed_in=False)
+    sign_in_with_browser(page, "student")
+    expect(page.locator("#problem")).to_contain_text("student@example.edu, pero esta cuenta no tiene ningún rol")
+    expect(page.get_by_role("button", name="Salir")).to_be_visible()
+    visit.check_look(page, "sign-in-no-role")
+    page.get_by_text("Ver el horario").click()
+    page.wait_for_url(f"{site.url}/horario")
+
+
+def test_link_signs_in_although_its_form_is_folded(site, visit):
+    expect(visit(site.new_link(), signed_in=False).locator(".who")).to_be_visible()
+
+
+@pytest.mark.parametrize(
+    ("claims", "cause"),
+    [
+        ({"token_overrides": {"nonce": "other"}}, "nonce"),
+        ({"token_overrides": {"iss": "https://other.example"}}, "'iss'"),
+        ({"token_overrides": {"aud": "other", "azp": "aulario"}}, "'aud'"),
+        ({"token_overrides": {"exp": 1_000_000_000}}, "expired"),
+        ({"wrong_key": True}, "signature"),
+        ({"email": "eva@notexample.edu"}, "Use an address at example.edu"),
+        ({"email": "\N{KELVIN SIGN}im@example.edu"}, "web.oidc.account_claim"),
+        ({"email_verified": False}, "web.oidc.allow_unverified_email"),
+        ({"email_verified": None}, "web.oidc.allow_unverified_email"),
+        ({"token_overrides": {"email": "not-in-userinfo@example.edu"}}, "has not verified"),
+        ({"error": "access_denied"}, "access_denied"),
+    ],
+)
+def test_faulty_token_or_address_is_refused(visit, claims, cause):
+    page = visit("/entrar", language="en", signed_in=False)
+    assert sign_in_with_browser(page, "faulty", **LECTURER, **claims).status == 403
+    assert cause in page.locator("#problem").inner_text()
+    assert "/entrar" in page.goto("/sesion").url
+
+
+def test_callback_needs_its_own_state_and_browser_and_works_once(site):
+    page, callback = authenticate(site, "once", **LECTURER)
+    other, _ = authenticate(site, "other", **LECTURER)
+    assert page.goto(callback.replace("state=", "state=x")).status == 403
+    assert other.goto(callback).status == 403
+    assert not is_signed_in(page) and not is_signed_in(other)
+
+    other.cookies = dict(page.cookies)
+    assert page.goto(callback).status == 200 and is_signed_in(page)
+    assert page.goto(callback).status == 403 and "already used" in page.text("#problem")
+    assert other.goto(callback).status == 403 and "invalid_grant" in other.text("#problem")
+    assert not is_signed_in(other)
+
+
+@pytest.mark.parametrize("target", ["https://other.example/x", "//other.example/x", "/\\other.example/x"])
+def test_return_address_on_another_site_is_ignored(site, target):
+    assert sign_in(site, "returning", target, **LECTURER).url == sign_in(site, "returning", **LECTURER).url
+
+
+def test_first_change_binds_the_subject_until_an_operator_clears_it(site):
+    first = sign_in(site, "reassigned", **LECTURER)
+    second = sign_in(site, "reassigned", sub="successor", **LECTURER)
+    booking = ask(first, "Study", "Thesis defense")
+    assert "Thesis defense" in linked_requester(site, "Reassigned@example.edu").get(booking).text
+    assert is_signed_in(first) and not is_signed_in(second)
+    assert "another university account" in sign_in(site, "reassigned", sub="successor").text("#problem")
+
+    site.run("people", "unbind", "reassigned@example.edu")
+    assert not is_signed_in(first)
+    assert is_signed_in(sign_in(site, "reassigned", sub="successor", **LECTURER))
+
+
+def test_operator_is_bound_at_sign_in_and_acts_without_a_key(site):
+    site.run("people", "add", "dean@example.edu", "--as", "operator")
+    page = sign_in(site, "dean", "/sistema/accesos")
+    assert page.response.status == 200
+    assert sign_in(site, "dean", sub="successor").response.status == 403
+    page.goto(f"/pedir?{urlencode({'programa': 'Council', 'salones': 1, 'facultad': 1})}")
+    page.submit()
+    assert [row["person"] for row in site.rows("replay") if row["program"] == "Council"] == ["dean@example.edu"]
+
+
+def test_instructor_becomes_a_requester(site, tmp_path):
+    page = sign_in(site, "teacher")
+    assert not is_signed_in(page)
+    (tmp_path / "list.csv").write_text("faculty,program,hours,accounts\n2,Optics,TU 08:00-10:00,teacher@example.edu\n")
+    site.run("import", tmp_path / "list.csv", "--yes")
+    assert is_signed_in(page) and page.get("/registro").status == 403
+
+
+@pytest.mark.parametrize("way", ["oidc", "proxy"])
+def test_roles_and_removal_apply_to_the_next_page_and_end_streams(site, way):
+    account = f"{way}@example.edu"
+    page = sign_in(site, way, **LECTURER) if way == "oidc" else ProxyClient(site, account.upper())
+    assert page.get("/registro").status == 403
+    site.run("people", "add", account, "--as", "faculty:1")
+    assert page.goto("/registro").status == 200
+
+    url = f"{site.url.replace('http', 'ws')}/vivo?from={page.find('body')['data-place']}"
+    headers = {"Cookie": "; ".join(map("=".join, page.cookies.items())), "X-Remote-User": account, "Origin": site.url}
+    if way == "oidc":
+        connection = connect(url, additional_headers=headers, proxy=None)
+    else:
+        connection = unix_connect(str(site.cluster.config.web.socket), url, additional_headers=headers)
+    with connection as stream:
+        stream.recv(WITHIN_S)
+        site.run("people", "remove", account)
+        assert not is_signed_in(page)
+        with pytest.raises(ConnectionClosed, match=str(LOAD_ANEW)):
+            wait_for(lambda: not stream.recv(WITHIN_S), "the end of the stream")
+    assert "was removed" in sign_in(site, way, **LECTURER).text("#problem")
+    assert "was removed" in ProxyClient(site, account).text("#problem")
+
+    site.run("people", "add", account, "--as", "auditor")
+    assert is_signed_in(page) == (way == "proxy")
+    assert is_signed_in(sign_in(site, way))
+
+
+def test_chat_identity_gives_no_room_page_and_ends_with_a_removal(site):
+    def can_chat(page, name="talker"):
+        return 'id="sign-in"' not in page.get(f"/chat/{name}/").text
+
+    assert not can_chat(sign_in(site, "student"), "student@example.edu")
+    by_oidc, by_proxy, by_link = sign_in(site, "talker"), ProxyClient(site, "talker@example.edu"), Client(site.url)
+    by_link.sign_in(f"/chat/talker/#{create_sign_in_code(site.cluster.directory, 'user:talker', expires=False)}")
+    pages = by_oidc, by_proxy, by_link
+    assert all(map(can_chat, pages)) and not is_signed_in(by_oidc)
+    site.run("people", "remove", "talker@example.edu")
+    assert not any(map(can_chat, pages))
+    site.run("people", "add", "talker@example.edu", "--as", "requester")
+    assert list(map(can_chat, pages)) == [False, True, False]
+
+
+def test_accounts_wait_until_the_log_with_the_removals_is_read(site, monkeypatch):
+    pages = sign_in(site, "early", **LECTURER), ProxyClient(site, "early@example.edu"), site.browse("/")
+    monkeypatch.setattr(FollowedGrantLog, "is_complete", lambda _: False)
+    assert [page.get("/sesion").status for page in pages] == [503, 503, 204]
+
+
+def test_every_route_treats_a_user_without_a_role_as_a_visitor(site, monkeypatch):
+    student, visitor = sign_in(site, "student"), Client(site.url)
+
+    def answer(client, route):
+        method, path = route.split()
+        url = next(urls_of(path, PARAMETERS))
+        if method == "WEBSOCKET":
+            return websocket_status(client, url)
+        cookies = "; ".join(map("=".join, client.cookies.items()))
+        response = http.request(method, url, headers={"Cookie": cookies})
+        if path.startswith("/entrar"):  # these have the explanation, or a random state
+            return response.status_code
+        body = re.sub(r'data-place="[^"]*"|\d\d:\d\d(:\d\d)?', "", response.text)
+        return response.status_code, response.headers.get("Location"), body
+
+    routes = all_routes(site, monkeypatch)
+    assert routes > {"GET /registro", "WEBSOCKET /vivo", "GET /api/requests"}
+    headers = {"Origin": site.url, "Content-Type": URLENCODED}
+    with httpx2.Client(base_url=site.url, headers=headers, trust_env=False, timeout=WITHIN_S) as http:
+        for route in sorted(routes - {"POST /salir"}):
+            assert answer(student, route) == answer(visitor, route), route
+        assert "has no role" in student.reload().text
+        assert answer(student, "POST /salir") == answer(visitor, "POST /salir")
+
+
+@pytest.mark.parametrize("count", [10, pytest.param(2_000, marks=[pytest.mark.prove, pytest.mark.timeout(1_200)])])
+def test_students_sign_ins_log_no_event(site, count):
+    before = last_seq(site)
+    for number in range(count):
+        assert f"signed in as student{number}@example.edu" in sign_in(site, f"student{number}").text("#problem")
+    assert is_signed_in(sign_in(site, "looking", **LECTURER))
+    assert last_seq(site) == before
+
+
+def test_session_lasts_twelve_hours(site, monkeypatch):
+    page = sign_in(site, "late", **LECTURER)
+    monkeypatch.setattr(sessions, "time", SimpleNamespace(time=lambda: time.time() + 11.9 * 3600))
+    assert is_signed_in(page)
+    monkeypatch.setattr(sessions, "time", SimpleNamespace(time=lambda: time.time() + 12 * 3600))
+    assert not is_signed_in(page)
+
+
+def test_edited_claim_rules_end_sessions_and_apply_without_a_restart(site):
+    page = sign_in(site, "edited", **LECTURER)
+    with edited(site, "aulario.toml", r"\Z", 'allow_unverified_email = true\nrequired_claims = {groups = ["staff"]}'):
+        assert not is_signed_in(page)
+        assert "web.oidc.required_claims" in sign_in(site, "edited", **LECTURER).text("#problem")
+        assert is_signed_in(sign_in(site, "edited", groups=["staff", "lecturers"], email_verified=False))
+
+
+@pytest.mark.parametrize(
+    ("file", "pattern", "replacement", "cause"),
+    [
+        ("aulario.toml", r"localhost:\d+", lambda _: f"localhost:{find_free_base_port(1)}", "could not connect to"),
+        ("aulario.toml", r"localhost:\d+", r"\g<0>/realm", "responded with status 404"),
+        ("aulario.toml", r"localhost:\d+", r"\g<0>/", "correct web.oidc.issuer"),
+        ("oidc/client-secret", "Qx8", "old", "the provider rejected the client"),
+        ("oidc/client-secret", "", None, "save the client secret there"),
+        (SESSION_KEY_FILE, '".*"', '""', "is not a valid key file"),
+    ],
+)
+def test_page_command_and_status_name_the_cause_and_links_still_work(site, file, pattern, replacement, cause):
+    def warnings():
+        return [item["message"] for item in site.rows("status")[0]["diagnosis"]["causes"] if "oidc" in item["code"]]
+
+    with edited(site, file, pattern, replacement):
+        page = sign_in(site, "unlucky") if "rejected" in cause else site.browse("/entrar/oidc", signed_in=False)
+        assert page.response.status == 503 and cause in page.text("#problem")
+        check = aulario("web", "oidc", "--dir", site.cluster.directory)
+        assert check.returncode != 0 and cause in " ".join(check.stderr.split())
+        assert cause in warnings()[0]
+        assert is_signed_in(site.browse("/sistema", "auditor:local"))
+    assert is_signed_in(sign_in(site, "lucky", **LECTURER))
+    assert warnings() == []
+
+
+def test_backup_has_the_settings_but_no_secret_and_restore_creates_another_key(site, tmp_path):
+    key = read_session_key(site.cluster.directory)
+    site.run("backup", tmp_path / "backup")
+    contents = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
+    assert key.secret.encode() not in contents and CLIENT_SECRET.encode() not in contents
+    restored = tmp_path / "restored"
+    assert "no client secret" in aulario("restore", tmp_path / "backup", "--dir", restored).stdout
+    assert read_session_key(restored) not in (None, key)
+    original = config_in_force(site.cluster.directory).web.oidc
+    assert config_in_force(restored).web.oidc.access_settings() == original.access_settings()
