@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ops.text.translations import Translations
+from projections.rooms.directory.grants import FEED_REPLACED
 from projections.rooms.events import SAMPLES_REPLACED
 
 ROW_CHANGED: Final = "its row in the list was changed"
@@ -19,6 +20,7 @@ OTHER_ROOM: Final = "approved with another room"
 _OWN_REASONS: Final = {
     OTHER_ROOM: "story.other_room",
     SAMPLES_REPLACED: "story.samples_replaced",
+    FEED_REPLACED: "story.feed_replaced",
     ROW_CHANGED: "story.row_changed",
     HOURS_CHANGED: "story.hours_changed",
     ROW_MISSING: "story.row_missing",

@@ -71,7 +71,7 @@ def test_directory_workload_makes_every_change_and_loses_every_race(monkeypatch:
     assert outcomes >= {(kind.__name__, "ACCEPTED") for kind in get_args(DirectoryChange)}
     assert outcomes >= {("Reserve", code) for code in ("ACCEPTED", "INVALID_GRANT", "SUPERSEDED")}
     assert outcomes >= {("LinkRedeemed", "INVALID_GRANT"), ("Release", "RELEASED"), ("Reinstate", "ACCEPTED")}
-    assert ("CorrectPlacements", "OVERTAKEN") in outcomes
+    assert outcomes >= {("CorrectPlacements", code) for code in ("OVERTAKEN", "FORBIDDEN")}
 
 
 @pytest.mark.parametrize("name", DIRECTED)

@@ -22,7 +22,7 @@ from projections.rooms.directory.commands import (
     ChangeDirectory,
 )
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL, POSITIONS_LEVEL
-from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
+from projections.rooms.directory.grants import FEED_REPLACED, GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import PEOPLE_MAX, Person
 from projections.rooms.directory.state import Directory
@@ -187,7 +187,7 @@ def _replace_personal_feed(directory: Directory, command: ChangeDirectory) -> li
     # Revoked ids are kept permanently, and a lecturer must not be able to use up those that sign-in links need.
     if len(directory.revoked) >= GRANTS_EVER_MAX // 2:
         raise _InvalidChange(commands.LIMIT_REACHED, "too many feeds were replaced; ask an operator to revoke yours")
-    return [events.GrantsRevoked((previous.id,), "replaced")]
+    return [events.GrantsRevoked((previous.id,), FEED_REPLACED)]
 
 
 def _check_grant_id_limit(directory: Directory, count: int) -> None:

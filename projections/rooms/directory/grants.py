@@ -11,6 +11,9 @@ FEED: Final = "feed"
 PERSON: Final = "person"
 """The subject of a personal feed. Its name is the person's, as `term_rules.owner_of` gives it."""
 
+FEED_REPLACED: Final = "replaced"
+"""The reason for the revocation of a person's previous feed."""
+
 GRANTS_MAX: Final = {LINK: 5_000, TOKEN: 5_000, FEED: 50_000}
 """Maximum number of grants of each kind that have neither expired nor been revoked."""
 

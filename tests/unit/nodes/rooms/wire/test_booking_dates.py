@@ -161,7 +161,7 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
         (CORRECTION._replace(dismisses=((1, "t1"),)), "COR2"),
         (amending(cancels=True), "COR2"),
         *(
-            (amending(**{name: getattr(CLEARING_AMENDMENT, name)}), "COR2")
+            (amending(**{name: getattr(CLEARING_AMENDMENT, name)}), "COR3" if name == "accounts" else "COR2")
             for name in Amendment._fields[5:]
             if name in Requirements._fields
         ),
