@@ -33,6 +33,9 @@ def occurrences(campus):
             seen[f"{entry.type} {entry.version % ATTRIBUTED}"] += 1
             if entry.type == "Corrected":
                 seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
+                for amendment in record_of(entry).amendments:  # directory operations are not among the exchanges
+                    if "accounts" in dict(events.Amended(*amendment).extra):
+                        seen["amendment of accounts"] += 1
     if campus.history.owners:
         seen["pending request"] += 1
     for note in campus.history.notes.values:

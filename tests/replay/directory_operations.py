@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import count, cycle
 
 from projections.rooms.commands import (
+    Amendment,
     Answer,
     CorrectPlacements,
     OpenTerm,
@@ -111,9 +112,11 @@ class DirectoryOperations:
         """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""
         yield OpenTerm(f"open {name}", name, (Room(name, "classroom", "annex", 10),), OPERATOR)
         yield SetTermDates(f"dates {name}", name, OPERATOR, "2031-01-06", "2031-02-28")
-        requirements = Requirements(11, hours=parse_meeting_times(["MO 08:00-10:00"]))
+        requirements = Requirements(11, hours=parse_meeting_times(["MO 08:00-10:00"]), accounts=("eva@example.edu",))
         request = _request(name, "course 0", term=name, classrooms=1, fit=requirements, accept=True, by_name=True)
         yield request._replace(planned=name, planned_only=True, over_capacity=True)
+        amendments = (Amendment(FACULTY, name, accounts=(ACCOUNT,)),)
+        yield CorrectPlacements(f"accounts {name}", name, OPERATOR, "new instructor", amendments=amendments)
         release = Release(name, FACULTY, OPERATOR, "undone", attribution=Attribution("ana", COMMAND))
         yield release._replace(by_import=True, at=(Period(weeks=parse_week_ranges(["3-53"])),))
         [booking] = self._campus.history.bookings_with_id(name)

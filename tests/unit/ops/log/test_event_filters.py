@@ -97,7 +97,7 @@ def test_filtered_events_are_those_of_the_full_export(log):
         ("--person carla --kind rejected", ["was rejected|exam week"]),
         ("--program withdrawn --term 2031-1", ["eva asked for A1", "eva withdrew the request"]),
         ("--room a2 --meeting-date 2031-03-04", ["A2 is closed"]),
-        ("--kind rules", ["Hours of notice: 48"]),
+        ("--kind rules --term 2031-1", ["Hours of notice: 48"]),
         ("--kind access --person olga", ["revoked: A1|no longer needed"]),
         (
             "--room Turing --term 2027-1 --kind terms",
