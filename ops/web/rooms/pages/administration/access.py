@@ -32,6 +32,7 @@ from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
+from ops.web.rooms.pages.administration.people_list import bears_person_name, search_people
 from ops.web.rooms.pages.administration.person import (
     NO_ROLE,
     assign_role,
@@ -41,7 +42,6 @@ from ops.web.rooms.pages.administration.person import (
 )
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.paging import Page, select_page
-from ops.web.rooms.views.people_list import bears_person_name, search_people
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, SIGN_IN, signed_in_user
@@ -96,7 +96,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             "query": query,
             "searched_account": account_of(query),
             "allows_people": history.directory.allows_people,
-            "has_accounts": history.directory.allows_people and bool(config.web.socket),
+            "has_accounts": history.directory.allows_people and bool(config.web.socket or config.web.oidc),
             "tokens": [grant for grant in grants if grant.kind == TOKEN],
             "feeds": [grant for grant in grants if grant.kind == FEED and not bears_person_name(grant)],
             "is_operator": operator_principal(person) is not None,

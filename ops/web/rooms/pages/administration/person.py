@@ -16,10 +16,10 @@ from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, ROLE_OF_KIN
 from ops.web.actions.account_names import find_other_spellings, is_same_person
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
+from ops.web.rooms.pages.administration.people_list import bears_person_name
 from ops.web.rooms.views.links import url_with_query
 from ops.web.rooms.views.own_bookings import state_key, summarize_request
 from ops.web.rooms.views.paging import select_page
-from ops.web.rooms.views.people_list import bears_person_name
 from ops.web.server import get_site_context, translations_for
 from ops.web.sessions import LOCAL_ONLY, signed_in_user
 from projections.rooms.directory.events import BindingCleared, DirectoryChange, PersonRemoved, RolesAssigned
