@@ -33,16 +33,17 @@ def occurrences(campus):
             seen[f"{entry.type} {entry.version % ATTRIBUTED}"] += 1
             if entry.type == "Corrected":
                 seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
-                for amendment in record_of(entry).amendments:  # directory operations are not among the exchanges
-                    if "accounts" in dict(events.Amended(*amendment).extra):
-                        seen["amendment of accounts"] += 1
     if campus.history.owners:
         seen["pending request"] += 1
     for note in campus.history.notes.values:
         if note.type == "EpochStarted":
             seen[f"epoch after {dict(note.body)['cause']}"] += 1
     for exchange in campus.exchanges:
-        for amendment in getattr(exchange.command, "amendments", ()):
-            fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
-            seen.update(f"amendment of {field}" for field in fields)
+        seen.update(amended_fields(exchange.command))
     return seen
+
+
+def amended_fields(command):
+    for amendment in getattr(command, "amendments", ()):
+        fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
+        yield from (f"amendment of {field}" for field in fields)

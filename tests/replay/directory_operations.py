@@ -24,6 +24,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from tests.replay.coverage import amended_fields
 from tests.replay.probes import Probe
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 
@@ -67,6 +68,7 @@ class DirectoryOperations:
         is_denied = isinstance(command, Reserve) and command.planned is None
         expected_codes = ("NOT_ENOUGH_ROOMS",) if is_denied else (None, "RELEASED", "REJECTED")
         assert getattr(answer, "code", None) in expected_codes, answer
+        campus.cluster.counts.update(amended_fields(command))
         campus.wait(0)
 
     def _round(self, number):
@@ -115,8 +117,10 @@ class DirectoryOperations:
         requirements = Requirements(11, hours=parse_meeting_times(["MO 08:00-10:00"]), accounts=("eva@example.edu",))
         request = _request(name, "course 0", term=name, classrooms=1, fit=requirements, accept=True, by_name=True)
         yield request._replace(planned=name, planned_only=True, over_capacity=True)
-        amendments = (Amendment(FACULTY, name, accounts=(ACCOUNT,)),)
-        yield CorrectPlacements(f"accounts {name}", name, OPERATOR, "new instructor", amendments=amendments)
+        day = "2031-01-13"
+        for index, values in enumerate(({"cancels": True, "accounts": (ACCOUNT,)}, {"restores": ((day, 480, 600),)})):
+            correction = CorrectPlacements(f"amend {name} {index}", name, OPERATOR, "illness", first=day, last=day)
+            yield correction._replace(amendments=(Amendment(FACULTY, name, **values),))
         release = Release(name, FACULTY, OPERATOR, "undone", attribution=Attribution("ana", COMMAND))
         yield release._replace(by_import=True, at=(Period(weeks=parse_week_ranges(["3-53"])),))
         [booking] = self._campus.history.bookings_with_id(name)
