@@ -29,7 +29,7 @@ def test_meaning_chosen_on_the_page_is_kept_for_the_command(site, browse, check_
     assert "impares" in page.text("#answer-error")
     page.select("#valor-1-2", "necesita laboratorio")
     page.click("Aplicar los significados")
-    send(page, "Reservar aulas para 3 grupos")
+    send(page, "Reservar aula para 3 grupos")
 
     (file := tmp_path / "lista.csv").write_text(text)
     rows = site.rows("import", file, "--term", term, "--faculty", 2, "--yes")
