@@ -111,6 +111,7 @@ class ImportView:
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
         changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
+        answered = {meaning.column for meaning in parsed_file.meanings}
         describe = partial(diagnostic_in_words, translate=translate)
         return {
             "counts": report.counts_by_kind,
@@ -131,7 +132,9 @@ class ImportView:
             "row_notes": list(self._row_notes()),
             "columns": translate_column_mapping(parsed_file.columns, translate),
             "unused": ", ".join(
-                column.title for column in parsed_file.columns if column.field == IGNORED and column.title
+                column.title
+                for column in parsed_file.columns
+                if column.field == IGNORED and column.title and column.title not in answered
             ),
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
