@@ -48,8 +48,9 @@ def serve_monitoring_endpoints(
     try:
         exporter = HttpExporter(
             *http_address(interface.http),
+            # `settings` comes first, because it applies an edit that changes the digests.
             status=lambda: (
-                _build_status(config, directory, interface, follower, certificate, oidc) | {"settings": settings()}
+                {"settings": settings()} | _build_status(config, directory, interface, follower, certificate, oidc)
             ),
             jobs=partial(_list_jobs, certificate, mail, oidc),
             registry=build_registry(_WebMetrics(config, follower), _MailMetrics(mail), response_times),

@@ -17,7 +17,9 @@ from nodes.keys.principals import Principal
 from ops.chat.bootstrap import create_and_allow_keys, ensure_chat_directory
 from ops.cluster.session_key import SESSION_KEY_FILE, read_session_key
 from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
+from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web.authentication.oidc import sessions
 from ops.web.live.grant_log import FollowedGrantLog
@@ -90,6 +92,11 @@ def last_seq(site):
     return site.cluster.active()["seq"]
 
 
+def wait_for_reload(site):
+    """Ask the web interface for its status, before which it reads its settings."""
+    wait_for(lambda: fetch_status(local_web_interface(site.cluster.config).http), "the web interface's status")
+
+
 @contextmanager
 def edited(site, file, pattern, replacement):
     """Edit a file of the cluster for the duration of a block, or delete it if `replacement` is None."""
@@ -100,11 +107,11 @@ def edited(site, file, pattern, replacement):
     else:
         path.write_text(re.sub(pattern, replacement, original))
     try:
-        site.cluster.status()  # a web interface reads its settings before it reports them
+        wait_for_reload(site)
         yield
     finally:
         path.write_text(original)
-        site.cluster.status()
+        wait_for_reload(site)
 
 
 def test_lecturer_returns_to_the_page_and_needs_a_password_after_signing_out(site, visit):
@@ -250,9 +257,10 @@ def test_chat_identity_gives_no_room_page_and_ends_with_a_removal(site):
     pages = by_oidc, by_proxy, by_link
     assert all(map(can_chat, pages)) and not is_signed_in(by_oidc)
     site.run("people", "remove", "talker@example.edu")
-    assert not any(map(can_chat, pages))
+    wait_for(lambda: not any(map(can_chat, pages)), "the removal")  # chat pages do not ask the primary
     site.run("people", "add", "talker@example.edu", "--as", "requester")
-    assert list(map(can_chat, pages)) == [False, True, False]
+    wait_for(lambda: can_chat(by_proxy), "the new role")
+    assert not can_chat(by_oidc) and not can_chat(by_link)
 
 
 def test_accounts_wait_until_the_log_with_the_removals_is_read(site, monkeypatch):
@@ -273,7 +281,12 @@ def test_every_route_treats_a_user_without_a_role_as_a_visitor(site, monkeypatch
         response = http.request(method, url, headers={"Cookie": cookies})
         if path.startswith("/entrar"):  # these have the explanation, or a random state
             return response.status_code
-        body = re.sub(r'data-place="[^"]*"|\d\d:\d\d(:\d\d)?', "", response.text)
+        # The position, the warning of an outdated log, and the time may change between two requests.
+        body = re.sub(
+            r'data-place="[^"]*"|<div class="note warning" role="status">.*?</div>\n?|\d\d:\d\d(:\d\d)?',
+            "",
+            response.text,
+        )
         return response.status_code, response.headers.get("Location"), body
 
     routes = all_routes(site, monkeypatch)
