@@ -245,10 +245,11 @@ class DirectoryLoad(RoomsLoad):
     def _generate_people_commands(self, name: int) -> Script:
         """Act as a person whom both interfaces add, bind and remove. The audit checks what the primary accepts."""
         role = faculty_actor(ADDED_FACULTY)
+        clearings: list[events.DirectoryChange] = [events.BindingCleared(ACCOUNT), events.AllBindingsCleared()]
         changes: list[events.DirectoryChange] = [
             events.RolesAssigned(ACCOUNT, (self.random.choice((role, REQUESTER_ROLE)),)),
             events.SubjectBound(ACCOUNT, _hash_secret(f"subject {name}")),
-            *self.random.sample((events.BindingCleared(ACCOUNT), events.AllBindingsCleared()), 2),
+            *self.random.sample(clearings, 2),
             events.PersonRemoved(ACCOUNT),
         ]
         for change in changes:
