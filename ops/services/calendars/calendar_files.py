@@ -136,6 +136,9 @@ class _EventWriter:
 
     def _encode_time_properties(self, first: date, last: date, minutes: tuple[int, int] | None) -> bytes:
         start, end = (first, last + _DAY) if minutes is None else self._meeting_interval(first, minutes)
+        if self._uses_utc and minutes is not None:
+            # No time repeats in a personal feed, where the library would spend most of its time on these lines.
+            return f"DTSTART:{start:%Y%m%dT%H%M%SZ}\r\nDTEND:{end:%Y%m%dT%H%M%SZ}\r\n".encode()
         return _encode_property("DTSTART", vDDDTypes(start)) + _encode_property("DTEND", vDDDTypes(end))
 
     def _meeting_interval(self, day: date, minutes: tuple[int, int]) -> tuple[datetime, datetime]:

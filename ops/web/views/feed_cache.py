@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from hashlib import sha256
 from importlib import import_module
@@ -14,10 +14,12 @@ from ops.terminal.time_zone import zone_name
 from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.personal_bookings import personal_bookings
 
 MEDIA_TYPE: Final = "text/calendar"
 _TAGS_MAX: Final = 4_096
 _CONTENTS_MAX: Final = 16
+_UNFORKED_BOOKINGS_MAX: Final = 40
 _Key = TypeVar("_Key")
 _Value = TypeVar("_Value")
 
@@ -34,7 +36,7 @@ class FeedCache:
         """Return a feed's current ETag. It is derived from the input, so an unchanged feed need not be written."""
         if (cached_tag := self._cached_etags.get((feed.subject, feed.name, self._history.seq))) is not None:
             return cached_tag
-        seq, tag = await workers.call(partial(self._compute_etag, feed))
+        seq, tag = await self._run(self._compute_etag, feed, workers)
         _store_with_eviction(self._cached_etags, (feed.subject, feed.name, seq), tag, _TAGS_MAX)
         return tag
 
@@ -43,9 +45,15 @@ class FeedCache:
         if tag in self._contents_by_etag:
             return tag, self._contents_by_etag[tag]
         preload_calendar_library()
-        tag, content = await workers.call(partial(self._render_feed, feed))
+        tag, content = await self._run(self._render_feed, feed, workers)
         _store_with_eviction(self._contents_by_etag, tag, content, _CONTENTS_MAX)
         return tag, content
+
+    async def _run(self, job: Callable[[AccessGrant], _Value], feed: AccessGrant, workers: ForkedWorkerPool) -> _Value:
+        # Forking takes several times as long as writing one lecturer's feed.
+        if feed.subject == PERSON and len(personal_bookings(self._history, feed.name)) <= _UNFORKED_BOOKINGS_MAX:
+            return job(feed)
+        return await workers.call(partial(job, feed))
 
     def _compute_etag(self, feed: AccessGrant) -> tuple[int, str]:
         return self._history.seq, _entity_tag(select_feed_sections(self._history, feed.subject, feed.name), feed.name)

@@ -142,7 +142,7 @@ class BookingForm:
     def why_rooms_are_excluded(self) -> str:
         """Name the rule that removes free rooms from the list, or return ""."""
         rules, translate = self.limits.rules, self._translate
-        if rules is None or not self.excluded_rooms:
+        if rules is None or not self.excluded_rooms or self.room in self.free_rooms:
             return ""
         rooms = [room for room in self.excluded_rooms if rules.may_request(room)]
         if rooms and (violation := self.limits.find_violation(self._requirements, self.calendar, rooms[0])):
