@@ -144,7 +144,7 @@ def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course
     url, application = lecturer.value("#enlace"), Client(site.url)
     assert lecturer.link("Open in my calendar app")["href"] == url.replace("http:", "webcal:")
     feed = application.get(url).text
-    assert feed.count("SUMMARY:") == feed.count(f"SUMMARY:{course.name}\r") == 2 * 14 - 1  # from today, without the break
+    assert feed.count("SUMMARY:") == feed.count(f"SUMMARY:{course.name}\r") == 2 * 14 - 1  # 14 weeks, one holiday
     assert "@" not in feed
     open_next_meeting(lecturer)
     lecturer.click("Cancel this meeting")
