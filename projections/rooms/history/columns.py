@@ -268,6 +268,8 @@ class RequestColumns:
         index = self._rows_by_account.setdefault(parameters.term, {})
         for account in set(old_accounts).difference(accounts):
             index[account].remove(row)
+            if not index[account]:
+                del index[account]
         for account in accounts:
             index.setdefault(account, set()).add(row)
 
