@@ -130,3 +130,10 @@ def test_a_program_that_names_a_room_gets_that_room_or_none(api):
     program, room = api.token("program:1/*"), new_room()
     assert ask(api, program, room)[1].json["rooms"] == [room]
     assert ask(api, program, room)[1].json["code"] == "NOT_FREE"
+
+
+def test_a_request_in_a_break_is_held_and_names_the_break(api, lecturer):
+    api.run("term", "dates", "2026-2", "--pause", "2026-11-21 Founders Day")
+    _, reply = ask(api, lecturer, "Study", dates=["2026-11-21 10:00-11:00"])
+    assert (reply.json["status"], reply.json["break_name"]) == ("HELD", "Founders Day")
+    assert [row["break_name"] for row in own_requests(api, lecturer)] == ["Founders Day"]

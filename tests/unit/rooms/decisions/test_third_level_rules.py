@@ -8,9 +8,13 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
+from nodes.rooms.wire.messages import RulesRequest
+from nodes.rooms.wire.schema import fields_of
+from ops.services.correction_effects import require_previewed_outcome
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import (
     Amendment,
+    CorrectPlacements,
     OpenTerm,
     PlacementChange,
     Proposal,
@@ -20,6 +24,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.domain.moment import log_time_in
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
+from projections.rooms.planning.correction_preview import preview_change
 from tests.unit.rooms.ruled_campus import EVA, OPERATOR, REGISTRAR, ROOMS, TERM, RuledCampus, on, weekly
 
 TODAY = "2031-03-12"
@@ -66,6 +71,23 @@ def test_new_hours_keep_the_running_meeting(campus):
     campus.book("class", weekly("WE 09:00-11:00"), REGISTRAR)
     campus.correct(amendments=(Amendment(1, "class", hours=weekly("FR 09:00-11:00").hours),), since=TODAY)
     assert wednesdays(campus, "class") == [5, 12]
+
+
+@pytest.mark.parametrize(
+    ("requirements", "fields"),
+    [
+        (weekly("WE 09:00-11:00"), {"amendments": (Amendment(1, "class", hours=weekly("WE 10:00-12:00").hours),)}),
+        (weekly("WE 09:00-11:00"), {"amendments": (Amendment(1, "class", hours=weekly("FR 09:00-11:00").hours),)}),
+        (weekly("WE 09:00-11:00"), {"changes": (PlacementChange(1, "class", "A1", ""),)}),
+        (None, {"changes": (PlacementChange(1, "class", "A1", "A2"),)}),
+    ],
+)
+def test_previewed_change_with_a_later_start_can_be_confirmed(campus, requirements, fields):
+    campus.book("class", requirements, REGISTRAR, "A1")
+    command = CorrectPlacements("change", TERM, "faculty:1", "why", since=TODAY, since_minute=570, **fields)
+    preview = preview_change(campus.machine, command, now=campus.machine.moment_at(campus.now_us))
+    assert isinstance(campus.do(require_previewed_outcome(command, preview)), TermChangeResult)
+    assert wednesdays(campus, "class")[:2] == [5, 12]
 
 
 def test_faculty_can_move_or_shorten_a_running_meeting_but_not_remove_it(campus):
@@ -184,6 +206,7 @@ def test_publication(campus):
 )
 def test_new_options_need_level_3(rules):
     assert new_campus(2).set_rules(**rules).code == "NOT_ACTIVATED"
+    assert fields_of(RulesRequest("rules", TERM, **rules))["tipo"] == "REG2"
 
 
 @pytest.mark.parametrize("name", ["fall-2040", "Fall 2040", "FALL2040", "2031-01", "2031.01", "2031/1", "20311"])
