@@ -16,7 +16,6 @@ from tests.bench.busy_pages import WITHIN_S, events_read
 from tests.bench.day_grid import MONDAY, TERM_DATES
 from tests.bench.large_term import fill_term, lecturer_account, rooms_csv
 from tests.process.running_cluster import cluster
-from tests.web.client import Client
 from tests.web.requesters import TERM, ProxyClient, init_with_proxy
 from tests.web.site import Site
 
@@ -55,7 +54,7 @@ def _measure_pages(site: Site) -> None:
     _print_cost("personal feed", pid, feeds, "BEGIN:VEVENT")
 
 
-def _print_cost(name: str, pid: int, requests: list[tuple[Client, str]], meeting_mark: str) -> None:
+def _print_cost(name: str, pid: int, requests: list[tuple[ProxyClient, str]], meeting_mark: str) -> None:
     client, url = requests[0]
     client.get(url)  # compiles templates and imports libraries
     before_ms = _processor_ms(pid)
