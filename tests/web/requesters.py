@@ -68,7 +68,9 @@ def proxied_site(directory, *, with_chat=False):
         if with_chat:  # only its pages run
             ensure_chat_directory(config_in_force(directory), directory)
         with in_process_cluster(directory) as cluster:
-            yield Site(cluster)
+            site = Site(cluster)
+            site.wait_until_ready()  # until then, a proxy's users get a page that reloads itself
+            yield site
 
 
 def linked_requester(site, account, language="en"):
