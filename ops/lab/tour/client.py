@@ -38,7 +38,7 @@ class TourClient:
         self._send_term_change(term.build_instructor_request())
         self._send_term_change(term.build_cancellation_request())
         closure_seq = self._send_term_change(term.build_room_closure_request())
-        self._send_term_change(RulesRequest("rules", term.name, *RULES))
+        self._send_term_change(RulesRequest("rules", term.name, **RULES._asdict()))
         self._ask_for_rooms(term)
         return closure_seq
 

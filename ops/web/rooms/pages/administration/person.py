@@ -57,7 +57,7 @@ def person_page_values(request: Request, history: RequestHistory, name: str) -> 
 
 
 def assign_role(request: Request, account: str, role: str, faculty_ids: Collection[str]) -> Response:
-    roles = []
+    roles: list[str] = []
     if role == COORDINATOR:
         for faculty_id in map(int, faculty_ids):
             roles += str(principals.faculty(faculty_id)), str(principals.program(faculty_id))
