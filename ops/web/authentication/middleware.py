@@ -29,6 +29,7 @@ from ops.web.sessions import (
     preferred_language,
     reject_websocket,
 )
+from projections.rooms.domain.accounts import account_of
 
 
 class LoginRequiredMiddleware:
@@ -102,7 +103,7 @@ class LoginRequiredMiddleware:
         if not needs_session(connection.scope["path"], ()):
             return bool(connection.scope["path"] == CALLBACK_PATH)
         cookie = connection.cookies.get(cookie_name(connection), "")
-        return bool(proxy_user_name(connection)) or cookie.startswith(COOKIE_PREFIX)
+        return bool(account_of(proxy_user_name(connection))) or cookie.startswith(COOKIE_PREFIX)
 
     def _session_depends_on_unread_log(self, connection: HTTPConnection, person: SignedInUser | None) -> bool:
         """Return whether the part of the log that has not been read since startup may begin or end the session."""
