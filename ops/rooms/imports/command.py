@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from nodes.imports.values.meanings import ValueMeaning, parse_value_option
 from ops.rooms.imports.file_options import FileOptions
 from ops.terminal.confirmation import yes_option
 from ops.terminal.options import (
@@ -22,8 +21,13 @@ from ops.terminal.options import (
 )
 from ops.terminal.output import JSON, TABLE, output_option
 
+if TYPE_CHECKING:
+    from nodes.imports.values.meanings import ValueMeaning
+
 
 def _parse_value(text: str) -> ValueMeaning:
+    from nodes.imports.values.meanings import parse_value_option  # `aulario request` loads this module too
+
     try:
         return parse_value_option(text)
     except ValueError as error:

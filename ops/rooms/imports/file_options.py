@@ -1,9 +1,12 @@
 """The options of `aulario import`, in a module that loads quickly."""
 
-from datetime import datetime
-from typing import NamedTuple
+from __future__ import annotations
 
-from nodes.imports.values.meanings import ValueMeaning
+from datetime import datetime
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from nodes.imports.values.meanings import ValueMeaning
 
 
 class FileOptions(NamedTuple):
