@@ -17,8 +17,9 @@ from msgspec import Meta, Struct
 
 from es.codec import BatchBuilder
 from es.log.lmdb_log import LmdbLog
+from es.machine import Event
 from nodes.config.cluster import ClusterConfig
-from ops.backups.people import later_changes_of_people
+from ops.backups.people import later_changes_of_people, withdraw_requests_of_removed
 from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
@@ -32,6 +33,7 @@ from ops.log.subprocess_reader import call_in_child_process
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import format_count, printable_text
+from ops.terminal.time_zone import display_zone
 from projections.rooms.directory.events import DirectoryChange, GrantsRevoked
 from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
 from projections.rooms.directory.people import Person
@@ -134,9 +136,8 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     The whole backup decides which feeds and people stay, so that restoring an earlier moment revives no access.
     """
     data = config.server(config.preferred).data
-    latest, restored = (
-        call_in_child_process(log, partial(_read_directory_from_log, log)) for log in (target / LOG, data)
-    )
+    latest = call_in_child_process(target / LOG, partial(_read_directory_from_log, target / LOG))
+    restored, withdrawals = call_in_child_process(data, partial(_read_directory_and_withdrawals, data, latest))
     revoked = {*latest.revoked, *(web.revoked if web else ())}
 
     kept = [feed for feed in _feeds_in_backup(web, latest) if feed.id not in revoked]
@@ -153,7 +154,8 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
         for start in range(0, len(ending_ids), REVOKED_AT_ONCE_MAX):
             changes.append(GrantsRevoked(tuple(ending_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED))
     changes += later_changes_of_people(restored, latest)
-    call_in_child_process(data, partial(_append_changes, data, changes))
+    events = [event_of(change, _ACTOR, "") for change in changes]
+    call_in_child_process(data, partial(_append_events, data, events + withdrawals))
     ended = [grant for grant in others.values() if grant.id not in revoked and not grant.has_expired]
     logged_tokens = [_Token(grant.name, list(map(str, grant.principals))) for grant in ended if grant.kind == TOKEN]
     links = [grant for grant in ended if grant.kind == LINK]
@@ -175,15 +177,21 @@ def _read_directory_from_log(data: Path) -> Directory:
         return RequestHistory.of(committed_batches(log)).directory
 
 
-def _append_changes(data: Path, changes: list[DirectoryChange]) -> None:
+def _read_directory_and_withdrawals(data: Path, latest: Directory) -> tuple[Directory, list[Event]]:
+    with open_log_readonly(data) as log:
+        history = RequestHistory.of(committed_batches(log))
+    history.zone = display_zone()
+    return history.directory, withdraw_requests_of_removed(history, latest)
+
+
+def _append_events(data: Path, events: list[Event]) -> None:
     """Append the events to a log that no server has opened yet, so that no interface ever sees the earlier state."""
     with closing(LmdbLog.open(data)) as log:
-        for start in range(0, len(changes), _EVENTS_PER_BATCH):
+        for start in range(0, len(events), _EVENTS_PER_BATCH):
             head = log.head()
             # The log's time must not advance: the next primary extends pending proposals by the time since.
             batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
-            chunk = changes[start : start + _EVENTS_PER_BATCH]
-            batch.add_all(NAME, [event_of(change, _ACTOR, "") for change in chunk])
+            batch.add_all(NAME, events[start : start + _EVENTS_PER_BATCH])
             append_committed_batches(log, iter([batch.seal()]))
 
 

@@ -11,7 +11,7 @@ from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from projections.rooms import commands
 from projections.rooms.commands import Result
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
-from projections.rooms.decisions.results import invalid_result, not_activated_result, rejection_event
+from projections.rooms.decisions.results import invalid_result, not_activated_result
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import (
     INVALID_GRANT,
@@ -30,9 +30,10 @@ from projections.rooms.domain.attribution import COMMAND, CONSOLE, Attribution
 from projections.rooms.domain.event_declarations import required_level
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.term_rules import OPERATOR_ROLE, OWNER_REMOVED, REQUESTER_ROLE, Rejection, owner_of
+from projections.rooms.domain.term_rules import OPERATOR_ROLE, OWNER_REMOVED, REQUESTER_ROLE, owner_of
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_stamp
+from projections.rooms.events import Rejected, faculty_actor
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -129,8 +130,14 @@ def _withdraw_requests(state: WriteModel, account: str) -> list[Event]:
     for _, term in sorted(state.terms_with_rules.items()):
         for key, _request in term.requests.of_owner(account):
             if (hold := state.holds.find(*key)) is not None:
-                withdrawals.append(with_stamp(rejection_event(hold, Rejection(OWNER_REMOVED)), role=OPERATOR_ROLE))
+                withdrawals.append(owner_removed_event(hold.reserved.faculty_id, hold.request_id))
     return withdrawals[: DECISION_EVENTS_MAX - 1]
+
+
+def owner_removed_event(faculty_id: int, request_id: str | bytes) -> Event:
+    """Return the event that withdraws a removed person's pending request."""
+    event = event_of(Rejected(faculty_id), faculty_actor(faculty_id), request_id)
+    return with_stamp(event, cause=OWNER_REMOVED, role=OPERATOR_ROLE)
 
 
 def _bind_subject(directory: Directory, change: events.SubjectBound) -> events.SubjectBound | None:

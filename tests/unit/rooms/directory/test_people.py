@@ -12,6 +12,7 @@ from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import (
     AllBindingsCleared,
     BindingCleared,
+    FacultiesAdded,
     FormatLevelRaised,
     GrantCreated,
     GrantsRevoked,
@@ -192,3 +193,10 @@ def test_a_restore_to_any_earlier_event_gets_the_latest_people():
                 restored.commit("rooms", event_of(change, "operator", ""))
             assert restored.directory.person(ANA)[:4] == latest.directory.person(ANA)[:4]
             assert check_rooms(restored.batches) == []
+
+
+def test_a_restored_coordinator_keeps_a_faculty_that_was_added_later(office):
+    latest = office_after(FacultiesAdded(((7, "Law"), (8, "Music"))), RolesAssigned(ANA, ("faculty:7",)))
+    for change in later_changes_of_people(office.directory, latest.directory):
+        office.change(change)
+    assert office.directory.faculties == {7: "Law"}
