@@ -10,7 +10,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from nodes.keys.key_file import malformed_key_error, parse_fields, read, store
+from nodes.keys.key_file import check_private_permissions, malformed_key_error, parse_fields, read, store
 from nodes.rooms import principals
 
 SESSION_KEY_FILE: Final = "oidc/session-key.toml"
@@ -40,9 +40,11 @@ def read_session_key(directory: Path) -> SessionKey | None:
     """Return the key in a cluster's directory, or None if there is none. Raises KeysError."""
     path = directory / SESSION_KEY_FILE
     try:
-        secret = parse_fields(path, read(path)[1]).get(_FIELD, "")
+        status, data = read(path)
     except FileNotFoundError:
         return None
+    check_private_permissions(path, status)
+    secret = parse_fields(path, data).get(_FIELD, "")
     if len(secret) != 2 * _KEY_BYTES:
         raise malformed_key_error(path, f"{_FIELD} must have {2 * _KEY_BYTES} digits")
     return SessionKey(secret)
