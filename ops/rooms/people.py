@@ -99,7 +99,8 @@ def list_people(output: str, cluster: ClusterOptions) -> None:
     """
     rows = []
     for person in _read_directory(cluster).list_people():
-        roles = list(person.roles) if output == JSON else ", ".join(person.roles)
+        shown = _without_implied_programs(person.roles) if output == TABLE else list(person.roles)
+        roles = shown if output == JSON else ", ".join(shown)
         is_bound = bool(person.subject_hash)
         rows.append({"account": person.account, "as": roles, "blocked": person.is_blocked, "bound": is_bound})
     print_rows(rows, ("account", "as", "blocked", "bound"), output)
@@ -153,6 +154,11 @@ def unbind(account: str | None, is_for_all: bool, key: Principal, cluster: Clust
     change = BindingCleared(account) if account else AllBindingsCleared()
     send_directory_change(cluster.load_configuration(), change, key, "clear the binding")
     click.echo(f"Cleared the binding of {account or 'every account'}.")
+
+
+def _without_implied_programs(roles: Sequence[str]) -> list[str]:
+    implied = {f"program:{role.removeprefix('faculty:')}/*" for role in roles if role.startswith("faculty:")}
+    return [role for role in roles if role not in implied]
 
 
 def _read_directory(cluster: ClusterOptions) -> Directory:

@@ -21,6 +21,7 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
+from ops.terminal.exit_codes import REFUSED
 from ops.web.authentication.oidc import sessions
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.sessions import LOAD_ANEW
@@ -219,6 +220,20 @@ def test_instructor_becomes_a_requester(site, tmp_path):
     assert is_signed_in(page) and page.get("/registro").status == 403
 
 
+def test_instructor_whose_only_class_was_denied_is_a_requester(site):
+    site.run("request", "Zoology", 900, 0, "--faculty", 1, "--account", "denied@example.edu", code=REFUSED)
+    assert is_signed_in(sign_in(site, "denied"))
+
+
+def test_coordinator_manages_the_tokens_that_they_created_behind_a_proxy(site):
+    site.run("people", "add", "moved@example.edu", "--as", "faculty:1")
+    ProxyClient(site, "Moved@Example.edu").post("/sistema/programas", {"nombre": "nightly", "como": "faculty:1"})
+    page = sign_in(site, "moved", "/sistema/programas")
+    assert "nightly" in page.text("#tokens")
+    page.post("/sistema/programas", {"revoca": "nightly"})
+    assert "nightly" not in site.run("web", "token", "list")
+
+
 @pytest.mark.parametrize("way", ["oidc", "proxy"])
 def test_roles_and_removal_apply_to_the_next_page_and_end_streams(site, way):
     account = f"{way}@example.edu"
@@ -341,7 +356,7 @@ def test_page_command_and_status_name_the_cause_and_links_still_work(site, file,
 
     with edited(site, file, pattern, replacement):
         page = sign_in(site, "unlucky") if "rejected" in cause else site.browse("/entrar/oidc", signed_in=False)
-        assert page.response.status == 503 and cause in page.text("#problem")
+        assert page.response.status == 502 and cause in page.text("#problem")
         check = aulario("web", "oidc", "--dir", site.cluster.directory)
         assert check.returncode != 0 and cause in " ".join(check.stderr.split())
         assert cause in warnings()[0]

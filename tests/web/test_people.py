@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 
 from ops.cluster.grants.model import TOKEN, AccessGrant, hash_secret, now_us
+from ops.log.reader import committed_batches, open_log_readonly
 from ops.terminal.exit_codes import REFUSED, USAGE
 from ops.web.api.tokens import READ_ONLY
 from projections.rooms.domain.attribution import PROXY, Attribution
+from projections.rooms.history.store import RequestHistory
 from tests.api.feeds import grants_of
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.requesters import OPERATOR, ProxyClient, ask, linked_requester, open_term, proxied_site
@@ -35,6 +37,8 @@ def test_commands_set_roles_that_apply_to_the_next_page(site):
     assert "aulario_" in rosa.post("/sistema/programas", {"nombre": "rosas-script", "como": "faculty:1"}).text
     assert "No longer: operator:local" in site.run("people", "add", "rosa@example.edu", "--as", "faculty:2")
     assert listed(site, "rosa@example.edu")["as"] == ["faculty:2", "program:2/*"]
+    table = site.run("people", "list")
+    assert "faculty:2" in table and "program:2" not in table
     assert (rosa.get(PEOPLE).status, rosa.get("/hoy").status) == (403, 200)
 
     site.run("people", "remove", "rosa@example.edu", "--keep-created")
@@ -155,3 +159,40 @@ def test_a_persons_page_lists_their_classes_even_without_times_or_rooms(site):
     page = site.browse(f"{PEOPLE}?persona=Teo@example.edu", language="en")
     assert page.texts("#bookings a") == ["Zoology", "Algebra"]
     assert page.texts("#bookings td:last-child") == ["Needs a room", "Booked"]
+    page.goto(f"{PEOPLE}?buscar=teo")
+    assert page.texts("#people a") == ["teo@example.edu"]
+
+
+def test_people_shows_configured_roles_until_the_log_overrides_them(site):
+    page = site.browse(f"{PEOPLE}?buscar=luis+coordinator", language="en")
+    page.click("luis@example.edu")
+    assert page.text(".lead") == "Coordinator of Ingeniería (aulario.toml)"
+    for command in (["add", "--as", "reader"], ["remove"]):
+        site.run("people", *command, "luis@example.edu")
+        page.goto(f"{PEOPLE}?buscar=luis+coordinator")
+        assert not page.count("#people")
+
+
+@pytest.mark.parametrize(
+    ("name", "action"), [("a@example.edu", "revoca"), ("b@example.edu", "retira"), ("c", "retira")]
+)
+def test_revocation_or_removal_ends_a_personal_feed(site, name, action):
+    feed, path, _ = grants_of(site.cluster.directory).create_feed("person", name)
+    page = site.browse(f"{PEOPLE}?persona={name}")
+    assert page.get(path).status == 200
+    assert page.post(PEOPLE, {action: feed.id if action == "revoca" else name}).status == 200
+    assert page.get(path).status == 404
+
+
+def test_restore_withdraws_the_requests_of_a_person_who_was_removed_later(site, tmp_path):
+    ask(ProxyClient(site, "leaving@example.edu"), "A-2", "Farewell")
+    ask(ProxyClient(site, "staying@example.edu"), "A-3", "Seminar")
+    moment = site.cluster.active()["commit"]
+    site.run("people", "remove", "leaving@example.edu")
+    site.run("backup", tmp_path / "backup")
+    restored = tmp_path / "restored"
+    assert aulario("restore", tmp_path / "backup", "--at", moment, "--dir", restored).returncode == 0
+    assert aulario("audit", "check", "--dir", restored).returncode == 0
+    with open_log_readonly(restored / "server-a") as log:
+        pending = RequestHistory.of(committed_batches(log)).pending_requests()
+    assert [booking.owner for booking in pending] == ["staying@example.edu"]

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from ops.cluster.grants.model import LINK, TOKEN, AccessGrant
 from ops.web.authentication import SignedInUser, UserSessions
+from projections.rooms.directory.grants import PERSON
 
 
 def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[AccessGrant]) -> bool:
@@ -18,6 +19,8 @@ def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[A
             people.record_in_audit_trail(person, "revoked a sign-in link", whose=grant.name)
         elif grant.kind == TOKEN:
             people.record_in_audit_trail(person, "revoked an API token", token=grant.name)
+        elif grant.subject == PERSON:
+            people.record_in_audit_trail(person, "revoked a personal feed", feed=grant.id, whose=grant.name)
         else:
             people.record_in_audit_trail(
                 person, "revoked a calendar feed", feed=grant.id, **{grant.subject: grant.name}

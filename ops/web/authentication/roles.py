@@ -63,6 +63,14 @@ class RoleResolver:
         chat_roles = [identity for identity in configured if identity.kind in PERSONS]
         return user._replace(identities=(*self._keys.with_implied_roles(roles), *chat_roles))
 
+    def configured_roles(self) -> dict[str, list[str]]:
+        """Return the roles of each person in `[web.people]`, without their chat identities."""
+        roles = {}
+        for name, identities in self._configured.items():
+            if name != _UNLISTED_USERS:
+                roles[name] = [str(identity) for identity in identities if identity.kind not in PERSONS]
+        return roles
+
     def role_sources(self, name: str) -> tuple[object, ...]:
         """Return the entries that a person's roles come from. Comparing them is cheap enough for each live update."""
         logged = self._grants.log.directory.person(name)

@@ -9,7 +9,7 @@ from es.name_validation import fold_for_search
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_rules import EVERYONE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.columns import CONFIRMED, KINDS, NOTE, RESULTS
+from projections.rooms.history.columns import CONFIRMED, DENIED, KINDS, NOTE, RESULTS
 from projections.rooms.history.occupants import RoomOccupants
 from projections.rooms.history.records import (
     TermRoomHistory,
@@ -69,6 +69,10 @@ class HistoryLookups(RoomOccupants):
         """Return a requester's bookings of all terms and states, oldest first."""
         return [self.booking(row) for row in self.rule_records.rows_by_owner.get(owner, ())]
 
+    def list_instructors(self) -> set[str]:
+        """Return the accounts that the bookings of open terms name."""
+        return set().union(*self._rows_by_account.values())
+
     def bookings_of_instructor(self, account: str) -> list[Booking]:
         """Return the bookings of open terms that name an account, in all states, oldest first."""
         rows: list[int] = []
@@ -77,10 +81,11 @@ class HistoryLookups(RoomOccupants):
         return [self.booking(row) for row in sorted(rows)]
 
     def teaches_in_open_term(self, account: str) -> bool:
-        """Return whether an account is an instructor of a confirmed booking in a term that is open to everyone."""
+        """Return whether an account teaches a class, with or without a room, in a term that is open to everyone."""
         for booking in self.bookings_of_instructor(account):
             rules = self.rules(booking.term.name)
-            if booking.state == CONFIRMED and rules is not None and rules.open_to == EVERYONE:
+            needs_room = booking.state == DENIED and not booking.dismissed_seq
+            if (booking.state == CONFIRMED or needs_room) and rules is not None and rules.open_to == EVERYONE:
                 return True
         return False
 

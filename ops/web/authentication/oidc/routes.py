@@ -56,7 +56,8 @@ def build_routes(render_form: Page) -> Sequence[PageRoute]:
         except SignInUnavailable as error:
             sessions.oidc.record_error(error)
             problem = translate("session.unavailable", reason=str(error))
-            return render_form(request, 503, request.state.return_url, problem=problem)
+            # After a 503, a load balancer would repeat a used code on another machine, and move all users there.
+            return render_form(request, 502, request.state.return_url, problem=problem)
         except SignInRefused as error:
             problem = translate(f"session.refused.{error.reason}", **error.fields)
             response = render_form(request, 403, request.state.return_url, problem=problem)

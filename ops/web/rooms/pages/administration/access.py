@@ -32,7 +32,7 @@ from ops.web.actions.revocations import revoke_grants
 from ops.web.api import tokens
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import read_form
-from ops.web.rooms.pages.administration.people_list import bears_person_name, search_people
+from ops.web.rooms.pages.administration.people_list import assigned_roles, bears_person_name, search_people
 from ops.web.rooms.pages.administration.person import (
     NO_ROLE,
     assign_role,
@@ -88,7 +88,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         query = clean_text(request.query_params.get("buscar", ""))
 
         def list_people() -> Page:
-            rows = search_people(history, reversed(grants), query, config.faculty_names(), translate)
+            configured = people.roles.configured_roles()
+            rows = search_people(history, reversed(grants), configured, query, config.faculty_names(), translate)
             return select_page(rows, request.query_params.get("pagina", ""), PEOPLE_PER_PAGE)
 
         defaults: dict[str, Any] = {
@@ -132,7 +133,9 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
 
     def render_person_page(request: Request, name: str, status: int = 200, **typed: Any) -> Response:
         values = person_page_values(request, history, name) | typed
-        values["roles"] = roles_in_words(values["logged"].roles, config.faculty_names(), translations_for(request))
+        configured = get_site_context(request).sessions.roles.configured_roles()
+        roles = assigned_roles(name, values["logged"], configured)
+        values["roles"] = roles and roles_in_words(roles, config.faculty_names(), translations_for(request))
         return render_access_page(request, status, "rooms/access_person.html", **values)
 
     def change_access(request: Request, form: FormData) -> Response:
@@ -284,11 +287,12 @@ def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Acces
     """Return the grants that a person may see and revoke: all for an operator, otherwise their own tokens."""
     if operator_principal(person):
         return people.grants.list_valid_grants()
-    return (
-        []
-        if person.grant
-        else [token for token in people.grants.list_valid_grants(TOKEN) if token.creator == person.audit_name]
-    )
+    if person.grant:
+        return []
+    all_tokens = people.grants.list_valid_grants(TOKEN)
+    if person.account:  # a proxy keeps an address's capitals, whereas OpenID Connect does not
+        return [token for token in all_tokens if account_of(token.creator) == person.account]
+    return [token for token in all_tokens if token.creator == person.audit_name]
 
 
 def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from es.name_validation import fold_for_search
@@ -23,6 +23,7 @@ class PersonRow:
     logged: Person
     grants: list[AccessGrant] = field(default_factory=list)
     roles: str = ""
+    is_configured: bool = False
 
 
 def bears_person_name(grant: AccessGrant) -> bool:
@@ -32,9 +33,17 @@ def bears_person_name(grant: AccessGrant) -> bool:
     return grant.kind == LINK or REQUESTER in grant.keys or bool(account_of(grant.name))
 
 
+def assigned_roles(name: str, logged: Person, configured: Mapping[str, Sequence[str]]) -> Sequence[str]:
+    """Return a person's roles in the log, or else those in `[web.people]`."""
+    if logged.is_blocked:
+        return ()
+    return logged.roles or configured.get(logged.account or name, ())
+
+
 def search_people(
     history: RequestHistory,
     grants: Iterable[AccessGrant],
+    configured: Mapping[str, Sequence[str]],
     query: str,
     faculties: Mapping[int, str],
     translate: Translations,
@@ -48,12 +57,14 @@ def search_people(
 
     for grant in filter(bears_person_name, grants):
         row_of(grant.name).grants.append(grant)
-    for owner in list(history.owners):  # a copy, because another thread may apply an event
-        row_of(owner)
+    for name in configured:
+        row_of(name).is_configured = True
+    for name in (*history.owners, *history.list_instructors()):
+        row_of(name)
 
     words, matches = fold_for_search(query).split(), []
     for row in rows.values():
-        principals = set(row.logged.roles)
+        principals = set(assigned_roles(row.name, row.logged, configured))
         for grant in row.grants:
             principals.update(map(str, grant.principals))
         row.roles = roles_in_words(sorted(principals), faculties, translate)
