@@ -15,13 +15,14 @@ from nodes.rooms.principals import REQUESTER
 from ops.cluster.grants.log import grant_from_log
 from projections.rooms.commands import Release
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.origin import Origin
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
-from tests.replay.third_level_history import IMPORTED, OPERATOR
+from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
 
 SNAPSHOT_DIGESTS = {
     "rooms-people": {("state", "rooms 4"): "4fa91053858acf6e", ("history", "4"): "f9fa810717788f5b"},
@@ -59,6 +60,15 @@ def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> No
     [taught], [denied] = map(history.bookings_of_instructor, (INSTRUCTOR, FORMER))
     assert (taught.requirements.cancelled, denied.state) == (("2034-08-14",), "denied")
     assert history.directory.personal_feed(INSTRUCTOR) is not None
+
+
+def test_stored_meanings_have_the_digests_that_an_import_computes() -> None:
+    history = restored_history("rooms-meanings")
+    [booking] = history.bookings_with_id("with meanings")
+    origin = Origin.from_stored(booking.requirements.origin)
+    assert origin == Origin.from_stored(requirements_with_meanings().origin)
+    assert (origin.meanings[:3], len(origin.sources)) == (("lab", "text", "weeks"), 1)
+    assert [record.meanings for record in history.directory.import_answers] == [(("Tipo", "taller", "lab"),)]
 
 
 def test_stored_snapshots_of_layout_2_equal_a_replay_of_their_log() -> None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from es.machine import Accepted
+from nodes.imports.requests import read_requests
+from nodes.imports.values.meanings import Answers, parse_value_option
 from projections.rooms.commands import (
     Amendment,
     CorrectPlacements,
@@ -26,12 +28,23 @@ from projections.rooms.directory.events import (
 )
 from projections.rooms.domain.attribution import COMMAND, OIDC, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.rooms.histories import LABELLED
 
 TERM, OPERATOR = "2031-2", "operator:ana"
 ROOT = Attribution("root", COMMAND)
 IMPORTED = ROOT._replace(import_id="import 3")
+
+
+def requirements_with_meanings():
+    """Return the requirements that an import gives a row whose values have each kind of meaning."""
+    values = "Type:P=lab", "Pattern:Odd=weeks:1,3,5", "Course:Art=text:Drawing"
+    answers = Answers(tuple(map(parse_value_option, values)))
+    text = b"Course,Type,Pattern,Hours\nArt,P,Odd,Th 8-10\n"
+    [request] = read_requests(text, TERM, {1: "F1"}, faculty_id=1, answers=answers).requests
+    origin = Origin.of(request.fit)._replace(meanings=request.meanings, sources=request.sources)
+    return request.fit._replace(origin=origin.to_stored())
 
 
 def add_third_level_history(driver):
@@ -58,6 +71,7 @@ def add_third_level_history(driver):
     do(ChangeDirectory("answers", answers, OPERATOR))
     do(ChangeDirectory("drop answers", ImportAnswersSaved(answers.header, (2,)), OPERATOR))
     do(ChangeDirectory("import", ImportStarted("import 3", TERM, (1,)), OPERATOR), IMPORTED)
+    do(Reserve("with meanings", 1, "F1", 1, "P1", TERM, 1, 0, fit=requirements_with_meanings(), accept=True), IMPORTED)
     amend("by both", 12, IMPORTED)
     released_seq = do(Release("by undo", 1, OPERATOR, "not in the list", by_import=True), IMPORTED)
     do(Reinstate("by undo", 1, OPERATOR, "undone", released_seq), ROOT._replace(undone_import_id="import 3"))
