@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator, Sequence
 from datetime import date
 from enum import StrEnum
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from projections.rooms.commands import Amendment
@@ -18,7 +19,7 @@ from projections.rooms.domain.requested_dates import has_past_meeting
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.planning.changed_meanings import find_reinterpreted_groups, have_same_hours
+from projections.rooms.planning.changed_meanings import find_reinterpreted_groups, have_same_hours, source_key
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.returning_rows import ReleasedSections
@@ -561,12 +562,19 @@ class ListComparison:
     def _unclear_keys(self, booking: TermBooking) -> list[tuple[int | None, str]]:
         if not self._context.unclear or not booking.is_active:
             return []
-        keys = []
+        # A meaning may have given the booking another name than its row has now.
+        keys = [
+            self._unclear_by_source[source] for source in booking.origin.sources if source in self._unclear_by_source
+        ]
         for name in booking.names:
             for faculty_id in self._faculty_ids_by_unclear_section.get(name_key(name), ()):
                 if faculty_id is None or booking.belongs_to(name, faculty_id):
                     keys.append((faculty_id, name_key(name)))
-        return keys
+        return list(dict.fromkeys(keys))
+
+    @cached_property
+    def _unclear_by_source(self) -> dict[str, tuple[int | None, str]]:
+        return {source_key(*key, is_short=is_short): key for key in self._context.unclear for is_short in (False, True)}
 
     def _is_missing_from_list(
         self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]

@@ -295,9 +295,8 @@ class ImportPreview:
             Section(
                 request.faculty_id,
                 self._dry_run.program_id(request.faculty_id, request.program),
-                (request.fit or ANY)._replace(
-                    details=(), origin=(), accounts=()
-                ),  # so that equal demands compare equal
+                # Equal demands must compare equal.
+                (request.fit or ANY)._replace(details=(), origin=(), accounts=()),
                 bool(request.labs),
             )
             for request in (preview.rows[index].wish for index in preview.sections)

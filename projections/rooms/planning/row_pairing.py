@@ -112,6 +112,7 @@ class RowPairing:
                 self._pair_cross_listed(active)
             self._pair_unambiguous_matches(bookings, _weekly_key, _has_become_exam_or_course)
             self._pair_remaining(bookings)
+        self._pair_reinterpreted_at_other_hours(active)
         for bookings in (active, ended):
             self._pair_by_id(bookings, ids, includes_row_numbers=True)
             self._pair_by_other_names(bookings, ids)
@@ -137,6 +138,14 @@ class RowPairing:
             # A cross-listed class keeps its room while the list omits one of its sections.
             if booking.is_active and (len(booking.names) == 1 or names.issuperset(booking.names)):
                 self._replace(rows, booking)
+
+    def _pair_reinterpreted_at_other_hours(self, bookings: Sequence[TermBooking]) -> None:
+        """Pair the rows whose hours and meanings have both changed."""
+        # A separate file of labs must not take over the lectures, so the list needs other rows like the booking's.
+        listed_meanings = {booking.origin.meanings for booking in self.paired}
+        unpaired = [each for each in self._unpaired_bookings(bookings) if each.origin.meanings in listed_meanings]
+        for rows, group in find_reinterpreted_groups(self._rows, unpaired, lambda _row, _booking: True):
+            self._pair_reinterpreted(rows, group)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""

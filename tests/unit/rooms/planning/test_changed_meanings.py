@@ -93,3 +93,40 @@ def test_booking_from_an_early_release_follows_its_meanings(values):
     assert (registrar.kinds(), len(booked(registrar))) == (["changed", "unchanged"], 2)
     send(registrar, LISTS["one row"], ())
     assert booked(registrar) == before
+
+
+@pytest.mark.parametrize("values", [MEANINGS[1], MEANINGS[2], MEANINGS[4], ("Type:P=skip",)])
+def test_undo_restores_the_bookings_before_a_meaning(values):
+    registrar, text = Registrar(has_dates=True, is_activated=True), LISTS["one row"]
+    send(registrar, text, ())
+    before = booked(registrar)
+    send(registrar, text, values, releases_missing=True)
+    after = booked(registrar)
+    assert not registrar.undo()
+    assert booked(registrar) == before != after
+    send(registrar, text, values, releases_missing=True)
+    assert booked(registrar) == after
+
+
+@pytest.mark.parametrize("values", [MEANINGS[1], MEANINGS[3]])
+def test_row_whose_hours_change_with_its_meaning_is_booked_once(values):
+    registrar, text = Registrar(has_dates=True), LISTS["one row"] + "Zoo,A,P,Th 8-9\n"
+    send(registrar, text, ())
+    send(registrar, text.replace("Tu 8-9", "We 10-11"), values)
+    assert registrar.kinds() == ["changed", "unchanged", "changed"]
+    send(registrar, text, ())
+    assert (registrar.kinds(), len(booked(registrar))) == (["changed", "unchanged", "changed"], 3)
+
+
+def test_separate_file_of_labs_leaves_the_lectures_alone():
+    registrar, header = Registrar(), "Course,Section,Type,Hours\n"
+    send(registrar, header + "Art,A,T,Mo 8-9\n", ())
+    send(registrar, header + "Art,A,P,Tu 8-9\n", ["Type:P=lab"])
+    assert len(booked(registrar)) == 2
+
+
+def test_unclear_row_keeps_the_booking_that_a_meaning_renamed():
+    registrar, text = Registrar(), LISTS["one row"]
+    send(registrar, text, ["Course:Art=text:Drawing"])
+    send(registrar, text.replace("Tu", "Xq"), (), releases_missing=True)
+    assert registrar.names() == {"Drawing A", "Law A"}
