@@ -278,6 +278,11 @@ def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt]) ->
         )
 
 
+def print_json_unclear_rows(report: ImportReport) -> None:
+    for row in report.unreadable_rows:
+        print_json({"line": row.line, "change": row.kind, "rooms": list(row.rooms), "notes": [row.reason]})
+
+
 def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: float) -> None:
     """Print the totals, and the rows that were sent and got no rooms."""
     counts = Counter(row.status or "not asked" for row in report.rows)

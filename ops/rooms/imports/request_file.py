@@ -34,6 +34,7 @@ from ops.rooms.imports.import_output import (
     print_combined_sections,
     print_import_suggestions,
     print_json_results,
+    print_json_unclear_rows,
     print_moves,
     print_notes,
     print_preview_mismatches,
@@ -41,7 +42,7 @@ from ops.rooms.imports.import_output import (
     print_room_plan,
     print_section_list_changes,
 )
-from ops.rooms.imports.value_output import print_answer_notes, print_value_summary
+from ops.rooms.imports.value_output import print_answer_notes, print_errors_to_stderr, print_value_summary
 from ops.rooms.options.import_files import print_column_mapping, read_import_file
 from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.services.imports.bulk_submit import (
@@ -131,8 +132,12 @@ def import_request_file(
         echo(f"warning: {mismatch}", err=True)
     if output != JSON:
         _print_preview(file, parsed_file, preview, target.config.faculty_names(), options)
-    elif preview is not None:
-        _print_changes_to_stderr(parsed_file, preview)
+    else:
+        if preview is not None:
+            _print_changes_to_stderr(parsed_file, preview)
+        print_errors_to_stderr(parsed_file)
+        if options.show_all:  # existing scripts expect only requests
+            print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
     _require_sendable_file(file, parsed_file, preview)

@@ -44,6 +44,11 @@ def print_value_summary(parsed_file: RequestImport, row_errors: Sequence[Diagnos
         echo(f"  --value {printable_text(shlex.quote(example))}")
 
 
+def print_errors_to_stderr(parsed_file: RequestImport) -> None:
+    for text in grouped_diagnostics_in_words([*parsed_file.problems, *parsed_file.row_errors], str, _SAY):
+        echo(printable_text(text), err=True)
+
+
 def print_answer_notes(parsed_file: RequestImport) -> None:
     for note in parsed_file.answer_notes:
         remedy = "; --forget-answers drops them" if note.code in ("kept_meanings", "kept_columns") else ""
