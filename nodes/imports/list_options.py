@@ -24,6 +24,8 @@ class TermDetails(NamedTuple):
     time_zone: str | None = None
     divided_sections: frozenset[str] = frozenset()
     """The names of the sections for whose classes an import made several requests."""
+    stores_accounts: bool = True
+    """Whether the log's format level allows instructors' accounts."""
 
 
 @dataclass(frozen=True, slots=True)

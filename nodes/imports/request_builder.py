@@ -60,7 +60,7 @@ class RequestBuilder:
         self.enrollments = Enrollments(table, notes)
         self._enrollments_without_notes = Enrollments(table, Diagnostics())
         self._details_reader = DetailsReader(table, notes)
-        self._accounts_reader = AccountsReader(table, notes)
+        self._accounts_reader = AccountsReader(table, notes, stores_accounts=options.details.stores_accounts)
         self._id_columns = [*table.column_indexes(CRN), *table.extra_column_indexes(ROW_ID)]
         self._room_columns = table.extra_column_indexes(ROOM)
         # A column such as `Location` that names none of the term's buildings holds campuses.

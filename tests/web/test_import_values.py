@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from uuid import uuid4
 
 import pytest
 
+from tests.process.running_cluster import aulario
 from tests.web.test_wishes import open_term, preview, send
 
 ROOMS = "Aula,Tipo,Cupo\nA1,Aula,30\nL1,Laboratorio,30\n"
@@ -71,3 +73,28 @@ def test_columns_chosen_on_the_page_are_kept_on_request(browse, site, term, tmp_
     preview(page, "Ders,Saat\nDerecho,Martes 8-9\n", term=term)
     assert "columnas guardadas" in page.text("#answers")
     assert "Derecho" in page.text("#new")
+
+
+def test_json_has_unclear_rows_on_request(site, term, tmp_path):
+    (file := tmp_path / "list.csv").write_text("Course,Hours\nArt,Mo 8-9\nLaw,Tu 8-9\nZoo,Xyz 8-9\n")
+    command = "import", file, "--term", term, "--faculty", 1, "--yes", "-o", "json", "--dir", site.cluster.directory
+    process = aulario(*command)
+    assert (len(process.stdout.splitlines()), "line 4" in process.stderr) == (2, True)
+    rows = map(json.loads, aulario(*command, "--show-all").stdout.splitlines())
+    assert {row["line"]: row["change"] for row in rows} == {2: "unchanged", 3: "unchanged", 4: "unclear"}
+
+
+def test_coordinator_who_skips_another_faculty_answers_only_for_their_own(site, browse):
+    header = "Facultad,Curso,Estado,Horario\n"
+    page = browse("/pedir/lista", "faculty:2", "program:2/*")
+    preview(page, header + "2,Arte,A,Lunes 8-9\n2,Coro,A,Martes 8-9\n1,Redes,B,Jueves 8-9\n")
+    page.select("#valor-1-2", "omitir la fila")
+    page.click("Aplicar los significados")
+    send(page, "Reservar aula para 2 grupos")
+
+    preview(page, header + "2,Danza,B,Jueves 8-9\n")
+    assert "omiten todas las filas" in page.text("#answer-error")
+    operator = browse("/pedir/lista")
+    preview(operator, header + "1,Redes,B,Jueves 8-9\n")
+    assert not operator.count("#answers")
+    assert "Redes" in operator.text("#new")

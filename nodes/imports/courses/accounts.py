@@ -18,11 +18,13 @@ from projections.rooms.domain.limits import ACCOUNTS_MAX
 class AccountsReader:
     """Read the columns of accounts. If a table has none, suggest the unused columns that contain addresses."""
 
-    def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
+    def __init__(self, table: DetectedTable, notes: Diagnostics, *, stores_accounts: bool) -> None:
         self._columns, self._notes = table.extra_column_indexes(ACCOUNTS), notes
         for index in self._columns:
-            notes.add("stored_accounts", table.title(index))
-        if not self._columns:
+            notes.add("stored_accounts" if stores_accounts else "accounts_need_upgrade", table.title(index))
+        if not stores_accounts:
+            self._columns = ()  # the primary would refuse rows that earlier releases imported
+        elif not self._columns:
             for index in table.column_indexes(IGNORED):
                 if index not in table.extra_fields and any(map(account_of, table.distinct_cells(index))):
                     notes.add("unused_addresses", table.title(index))

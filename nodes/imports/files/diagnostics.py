@@ -48,6 +48,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "unread_enrollment": "column {0} has no valid enrollment here, so the other enrollment is used",
     "bad_account": "the accounts are ignored: write only full email addresses, such as ana@example.edu",
     "many_accounts": "the accounts are ignored: list at most {0} for a section",
+    "accounts_need_upgrade": "column {0} is ignored: accounts can be stored only after aulario upgrade finish",
     "early_meeting": "a meeting starts before 06:00: check its times",
     "long_meeting": "a meeting lasts more than eight hours: check its times",
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
@@ -154,7 +155,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     # Meanings of values
     "absent_column": "the file has no column {0}; use one of {1}",
     "absent_value": "column {0} has no value {1}; use one of {2}",
-    "all_skipped": "the meanings skip every row, so there is nothing to book",
+    "all_skipped": "the meanings skip every row; change them, or forget the kept answers",
     "weeks_without_times": "a value cannot mean weeks in a list without meeting times; add a column with hours",
     "many_meanings": "the columns with meanings have more than {0} values or {1} kB; give all their other values (*) "
                      "one meaning, such as nothing",
@@ -163,6 +164,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "skipped_value": "skipped: column {0} says {1}",
     "kept_meanings": "using the meanings kept from an earlier import for {0}",
     "kept_columns": "using the columns kept from an earlier import",
+    "other_columns": "the kept columns are not used, because this list's faculties do not all share them: choose "
+                     "them again",
     "other_header": "the meanings kept for {0} are not used, because this list has another header: give them again",
     "saves_answers": "these answers will be kept for the next list with this header and these faculties",
     "drops_answers": "the answers kept for this header and these faculties will be dropped",
@@ -180,7 +183,7 @@ WARNINGS: Final = frozenset((
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
-    "nameless_meeting", "bad_account", "many_accounts",
+    "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

@@ -244,8 +244,15 @@ class BulkSubmission:
 
     def save_answers(self) -> None:
         """Log the answers for later lists, unless only programs' keys are on this machine. Raise like `send`."""
-        answers = self.unsaved_answers
-        if answers is None or (role := self._role_for_import_start(set(answers.faculty_ids))) is None:
+        if (answers := self.unsaved_answers) is None:
+            return
+        role = self._role_for_import_start(set(answers.faculty_ids))
+        if role is None or role.kind != "operator":
+            # A coordinator may skip all rows of other faculties, but may not answer for them.
+            faculty_ids = {request.faculty_id for request in self._listed_requests}
+            answers = answers._replace(faculty_ids=tuple(sorted(faculty_ids)))
+            role = self._role_for_import_start(faculty_ids)
+        if role is None:
             return
         reply = self._ask_primary(DirectoryRequest(str(uuid4()), answers), role)
         if isinstance(reply, Res) and reply.status != ACCEPTED:

@@ -32,9 +32,14 @@ _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
 
 def term_details(history: RequestHistory | None, config: ClusterConfig, term: str) -> TermDetails:
     """Return a term's details from the log or, if it is not open or there is no log, from the configuration."""
+    format_level = config.logged.format_level if history is None else history.directory.format_level
+    stores_accounts = format_level >= POSITIONS_LEVEL
     if history is None or term not in history.terms:
         return TermDetails(
-            configured_calendars(config).get(term), configured_catalog(config), time_zone=configured_zone()
+            configured_calendars(config).get(term),
+            configured_catalog(config),
+            time_zone=configured_zone(),
+            stores_accounts=stores_accounts,
         )
     cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
     for booking, origin in _requests_for_row_matching(history, term).items():
@@ -49,7 +54,7 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
             series_counts.update((name, *owner) for name in names)
     divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
-    return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided)
+    return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided, stores_accounts)
 
 
 def saved_answers(history: RequestHistory | None) -> Sequence[ImportAnswersSaved] | None:

@@ -87,6 +87,7 @@ class ImportAnswersSaved(NamedTuple):
     """These faculties' lists with the header whose digest is `header` are read with these answers from now on.
 
     `columns` is as in `--columns`, and `meanings` has (column, value, meaning). If both are empty, nothing is kept.
+    An empty meaning marks a value that is still unclear.
     """
 
     header: str

@@ -125,6 +125,27 @@ def test_value_on_which_faculties_disagree_is_unclear():
     assert len(read(header + science + arts, saved=saved, faculty_id=None).skipped_rows) == 2
 
 
+@pytest.mark.parametrize("value", ["P", "*"])
+def test_meaning_does_not_skip_the_rows_of_another_faculty(value):
+    science = "Faculty,Course,Type,Hours\nScience,Bio,T,Mo 8-9\nScience,Zoo,P,Tu 8-9\n"
+    saved = [read(science, f"Type:{value}=skip", "Type:T=nothing").answers_to_save]
+    assert days(read(science + "Arts,Art,T,We 8-9\n", saved=saved)) == ["MO", "WE"]
+    both = science + "Arts,Art,P,We 8-9\n"
+    assert [row.program for row in read(both, saved=saved).skipped_rows] == ["Zoo", "Art"]
+    still_open = [read(both, "Course:Bio=lab", saved=saved).answers_to_save]
+    assert len(read(both, saved=still_open).skipped_rows) == 2
+    answered = read(both, f"Type:{value}=skip", "Type:T=nothing", saved=saved).answers_to_save
+    assert (answered.faculty_ids, days(read(both, saved=[answered]))) == ((1, 2), ["MO"])
+
+
+def test_kept_columns_do_not_log_the_addresses_of_another_faculty():
+    science = "Faculty,Course,Hours,Email\nScience,Bio,Mo 8-9,ana@example.edu\n"
+    saved = [read(science, columns="faculty,program,hours,accounts", keeps_columns=True).answers_to_save]
+    assert read(science, saved=saved).requests[0].fit.accounts == ("ana@example.edu",)
+    both = read(science + "Arts,Art,Mo 8-9,eva@example.edu\n", saved=saved)
+    assert (both.requests[1].fit.accounts, both.answer_notes[0].code) == ((), "other_columns")
+
+
 def test_columns_are_kept_only_on_request():
     text = "Ders,Saat,Sonra\nArt,Mo 8-9,Tu 8-9\n"
     assert read(text, columns="program,hours").answers_to_save is None

@@ -21,6 +21,7 @@ from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
+from nodes.imports.values.meanings import Answers
 from ops.services.imports.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
 from ops.services.imports.term_for_import import saved_answers, sections_corrected_since_preview, term_details
 from ops.services.imports.write_back import ReadOptions
@@ -158,13 +159,14 @@ class _ImportPages:
             try:
                 parsed_file = await run_in_threadpool(read, faculties)
             except InvalidImportFile as error:
-                if file.answers.meanings == file.earlier_answers.meanings:
+                if file.answers.meanings != file.earlier_answers.meanings:
+                    # Show the previous preview again, so that a mistyped meaning does not cost the upload.
+                    file = file._replace(answers=file.earlier_answers)
+                elif error.diagnostic.code == "all_skipped":  # kept answers can be changed only in a preview
+                    file = file._replace(answers=Answers(forgets=True))
+                else:
                     raise
-                # Show the previous preview again, so that a mistyped meaning does not cost the upload.
-                answer_error, file = (
-                    import_error_in_words(error, translate),
-                    file._replace(answers=file.earlier_answers),
-                )
+                answer_error = import_error_in_words(error, translate)
                 read = partial(read, answers=file.answers)
                 parsed_file = await run_in_threadpool(read, faculties)
         except InvalidImportFile as error:
