@@ -71,13 +71,6 @@ class Directory:
         """Return the people, sorted by account."""
         return sorted(self.people.values())
 
-    def coordinators_of(self, faculty_id: int) -> list[str]:
-        role = f"faculty:{faculty_id}"
-        return [person.account for person in self.list_people() if role in person.roles]
-
-    def operators(self) -> list[str]:
-        return [person.account for person in self.list_people() if person.is_operator]
-
     def apply(self, record: events.DirectoryEvent, seq: int, ts_us: int) -> None:
         self.seq = seq
         match record:

@@ -1,9 +1,23 @@
-"""The file with the session key of OpenID Connect."""
+"""The stored formats of OpenID Connect: the session key and the cookie."""
 
 import pytest
 
+from nodes.config.file import load
 from nodes.keys.key_file import KeysError
 from ops.cluster.session_key import SESSION_KEY_FILE, read_session_key
+from ops.web.authentication import UserSessions
+
+SETTINGS = """cluster_id = "sample"
+[web.oidc]
+issuer = "https://login.example.edu"
+client_id = "aulario"
+url = "https://rooms.example.edu"
+domains = ["example.edu"]
+"""
+COOKIE = (
+    "oidc1_.eJyLVspMUdJRSsxLdEitSMwtyEnVS00pBYqYUwiUdEqKSlN1DHRMDA2MTExMLAwMYgEMUhqh.azRX5Q.R41xIz69ysMF6gF2asmMxj30Id4"
+)
+"""A lecturer's session that lasts until 2100."""
 
 
 @pytest.fixture
@@ -23,3 +37,10 @@ def test_key_that_other_users_can_read_is_refused(tmp_path, key_file):
     key_file.chmod(0o644)
     with pytest.raises(KeysError, match="chmod go="):
         read_session_key(tmp_path)
+
+
+def test_stored_cookie_is_accepted(tmp_path, key_file):
+    key_file.chmod(0o600)
+    (tmp_path / "aulario.toml").write_text(SETTINGS)
+    person = UserSessions(load(tmp_path / "aulario.toml", {}, {}), tmp_path).user_for_cookie(COOKIE)
+    assert (person.account, person.is_requester) == ("ana@example.edu", True)
