@@ -82,6 +82,7 @@ class CheckedRules:
             yield f"is booked by a {role}, although the term is open only to {rules.open_to}"
         if event.format_level >= 3 and (rules.lock_past or role == "requester"):
             yield from self._check_elapsed_times(event, before, after)
+        changed_times = _differing_times(old_rooms, new_rooms)
         old_rooms, new_rooms = (
             (old_rooms if before and before.hours else {}),
             (new_rooms if after and after.hours else {}),
@@ -94,9 +95,8 @@ class CheckedRules:
         if calendar is None or not (rules.lock_past or role == "requester"):
             return
         past = calendar.slot_mask_for_days(None, event.today - timedelta(1))
-        changed_times = reduce(
-            or_, (old_rooms.get(room, 0) ^ new_rooms.get(room, 0) for room in old_rooms | new_rooms), 0
-        )
+        # Cancelling a day turns the other days of a booking without times into meetings, in the same rooms.
+        changed_times &= _differing_times(old_rooms, new_rooms)
         if changed_times & past:
             yield f"changes its meeting on {next(calendar.dates(changed_times))}, although the past is locked"
         elif before and after and before.request != after.request:
@@ -113,7 +113,7 @@ class CheckedRules:
         old_rooms, new_rooms = self._room_times(before), self._room_times(after)
         if any(booking and not booking.hours for booking in (before, after)):
             past = calendar.slot_mask_for_days(None, event.today - timedelta(1))
-            if any((old_rooms.get(room, 0) ^ new_rooms.get(room, 0)) & past for room in old_rooms | new_rooms):
+            if _differing_times(old_rooms, new_rooms) & past:
                 yield "changes its rooms of an earlier day, although the past is locked"
         elif event.today in calendar:
             lost_times = reduce(or_, old_rooms.values(), 0) & ~reduce(or_, new_rooms.values(), 0)
@@ -227,3 +227,7 @@ class CheckedRules:
             first_slots = slots & ~(slots << 1)
             minutes += [midnight + slot * SLOT_MINUTES for slot in range(DAY) if first_slots >> slot & 1]
         return minutes
+
+
+def _differing_times(old_rooms: dict[str, int], new_rooms: dict[str, int]) -> int:
+    return reduce(or_, (old_rooms.get(room, 0) ^ new_rooms.get(room, 0) for room in old_rooms | new_rooms), 0)

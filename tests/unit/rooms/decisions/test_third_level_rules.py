@@ -67,6 +67,14 @@ def test_release_keeps_the_meetings_that_have_begun(campus, hours, kept):
     assert wednesdays(campus, "class") == kept
 
 
+def test_cancelling_a_future_day_of_a_booking_without_times_passes_the_audit(campus):
+    campus.book("office", Requirements(10))
+    campus.set_log_time("2031-03-14 10:00")
+    campus.correct(amendments=(Amendment(1, "office", cancels=True),), first="2031-03-19", last="2031-03-19")
+    assert wednesdays(campus, "office") == [12]
+    assert check_rooms(campus.batches) == []
+
+
 def test_new_hours_keep_the_running_meeting(campus):
     campus.book("class", weekly("WE 09:00-11:00"), REGISTRAR)
     campus.correct(amendments=(Amendment(1, "class", hours=weekly("FR 09:00-11:00").hours),), since=TODAY)
