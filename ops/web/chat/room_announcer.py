@@ -36,6 +36,7 @@ from projections.chat.group_membership import CreateGroup
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import LogEvent
+from projections.rooms.queries.notices import is_by_instructor
 from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of_booking
 
 ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Reinstated", "Corrected", "TermClosed")
@@ -198,6 +199,8 @@ class RoomAnnouncer:
             booking = self._follower.history.booking_by_number(revision.request, event.seq)
             if not _is_announced(booking):
                 continue
+            if is_by_instructor(booking.step_at(event.seq)):
+                reason = ""  # the note is for the faculty, and anyone can join a group
             section = revision.after.name or revision.after.group
             for room, destination, dated_times in revision.moves:
                 groups[booking.program][room, destination, dates_in_words(dated_times, translate)].append(section)

@@ -16,11 +16,13 @@ from ops.web.chat.program_schedule import ProgramScheduleCache, ScheduleDay
 from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
 from ops.web.live.log_follower import LogFollower
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import Change, CloseTerm, Correct, Release
+from projections.rooms.commands import Amendment, Change, CloseTerm, Correct, CorrectPlacements, Release
+from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
+from tests.unit.ops.web.mail.campus import FACULTY, Campus
 from tests.unit.rooms.driver import Driver
 
 ROOMS = [Room(f"A{number}", "classroom", "A", 45) for number in range(1, 5)] + [Room("203", "lab", "Ciencias", 20)]
@@ -99,6 +101,20 @@ def test_schedule_starts_with_the_current_class(
     names = ["Wednesday 6", "Thursday 7", "Friday 8", "Saturday 9", "Sunday 10", "Monday 11"]
     assert [day.name for day in later] == names
     assert later[-1].lines == [first]
+
+
+def test_an_instructors_note_for_the_faculty_is_not_announced(tmp_path: Path) -> None:
+    driver, eva = Campus(level=3), Attribution("eva@example.edu", PROXY, role="requester")
+    driver.book_course(accounts=(eva.name,))
+    command = CorrectPlacements("c", "2026-2", FACULTY, "surgery", first="2026-10-12", last="2026-10-12")
+    driver.run(command._replace(amendments=(Amendment(1, "Calculus", cancels=True),), attribution=eva))
+    config = single_host_config(tmp_path, cluster_id="campus")
+    follower = LogFollower(config)
+    follow(driver, follower)
+    announcer = RoomAnnouncer(follower, RoomMapBuilder(follower, config), ChatLocation(config, tmp_path, tmp_path))
+    [event] = follower.log.events(types=ANNOUNCED_TYPES, limit=1)
+    message = announcer._announcements_by_group(event, get_translations("en"))["Calculus"]
+    assert [text in message for text in ("October 12", "surgery", eva.name)] == [True, False, False]
 
 
 def test_each_change_is_announced_in_the_readers_language(
