@@ -82,6 +82,8 @@ def test_a_lost_room_is_shown_as_the_coordinator_sees_it_but_without_private_fac
     assert course.colleague in coordinator.text("#details")
     for url in ("/", lecturer.url, "/mi-semana.ics", "/aulas?fecha=2026-08-26"):
         assert "secret" not in lecturer.get(url).text.lower()
+    lecturer.click("Cancel this meeting")
+    assert lecturer.text(".timeline").count("no room") == 1
     site.cluster.set_time("2026-09-02 09:00")
     lecturer.goto("/")
     assert lecturer.count("#missing") == 0
@@ -126,6 +128,60 @@ def test_an_instructor_cancels_one_meeting_and_is_offered_a_replacement(site, co
     lecturer.goto("/")
     assert lecturer.text("#day-2026-08-26") == f"8:00–9:00 {course.name} Cancelled"
     assert "Monday, August 31" in lecturer.text("#next")
+
+
+def test_a_cancelled_meeting_survives_later_imports_and_a_colleagues_departure_stays_private(site, course, lecturer):
+    open_next_meeting(lecturer)
+    lecturer.click("Cancel this meeting")
+    import_row(site, f'{course.name},"Mo 8-9, We 8-9",{course.room},{course.account} new@example.edu')
+    [row] = site.rows("allocations", "--program", course.name)
+    site.run("change", row["transaction_id"], "--account", course.account, "--reason", "Sick leave")
+    assert "Sick leave" not in lecturer.reload().text
+    assert lecturer.count(".timeline li") == 2
+    assert "This meeting was cancelled" in lecturer.text("#meeting")
+
+
+def test_a_class_that_an_import_replaces_is_listed_once(site):
+    path = site.cluster.directory / "replaced.csv"
+    for classrooms, day in ((1, "2026-08-24"), (2, "2026-08-26")):
+        site.cluster.set_time(f"{day} 10:00")
+        path.write_text(f'Faculty,Course,Hours,Classrooms,Accounts\n2,Drama,"Tu Fr 18-19",{classrooms},jo@example.edu')
+        site.run("import", path, "--term", TERM, "--yes")
+    lecturer = ProxyClient(site, "jo@example.edu")
+    assert (lecturer.texts("#week li b"), lecturer.texts("#bookings a")) == (["Drama", "Drama"], ["Drama"])
+    assert "Cancelled" not in lecturer.text("main")
+
+
+def test_a_denied_class_is_dropped_when_it_is_placed_with_another_lecturer(site, course):
+    import_row(site, f"Ethics,We 8-9,{course.room},kim@example.edu", code=1)
+    import_row(site, f"Ethics,We 9-10,{course.room},lee@example.edu")
+    assert ProxyClient(site, "kim@example.edu").count("#bookings") == 0
+
+
+def test_a_booking_without_times_does_not_hide_the_next_class(site, course, lecturer):
+    site.run("request", "Office", 1, 0, "--faculty", 1, "--term", TERM, "--need", "A-59", "--account", course.account)
+    lecturer.reload()
+    [office] = site.rows("allocations", "--program", "Office")
+    site.run("release", office["transaction_id"], "--whole-term", "--reason", "other tests count the free rooms")
+    assert "Office" in lecturer.text("#bookings") and course.name in lecturer.text("#next")
+
+
+def test_the_faculty_undoes_the_cancellation_of_a_cross_listed_class(site):
+    path = site.cluster.directory / "cross.csv"
+    rows = "2,ART 101,Th 18-19,X1,pia@example.edu\n2,HIS 101,Th 18-19,X1,secret@example.edu"
+    path.write_text(f"Faculty,Course,Hours,Cross List,Accounts\n{rows}")
+    site.run("import", path, "--term", TERM, "--cross-listed", "--yes")
+    lecturer = ProxyClient(site, "secret@example.edu")
+    open_next_meeting(lecturer)
+    lecturer.fill("Note for the faculty", "A secret")
+    lecturer.click("Cancel this meeting")
+    colleague = ProxyClient(site, "pia@example.edu", lecturer.url)
+    assert "This meeting was cancelled" in colleague.text("#meeting")
+    coordinator = ProxyClient(site, "marta@example.edu", lecturer.url)
+    coordinator.click(coordinator.find("#meeting button"))
+    coordinator.submit()
+    assert "secret" not in colleague.reload().text
+    assert colleague.count("#cancel") == 1
 
 
 def test_a_whole_class_a_begun_meeting_and_a_colleagues_class_cannot_be_cancelled(site, lecturer):

@@ -11,6 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
+from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
 from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, SectionVersion, TermSections
@@ -76,6 +77,9 @@ def build_dated_events(term: TermSections, section: CalendarSection) -> list[Cal
     """Return one event for each meeting date. The UID contains the date and the meeting's position within that day."""
     calendar = term.calendar
     assert calendar is not None, "only a term with dates has meeting dates"
+    # Nightly imports of enrollments add many versions that differ only in their stamp, and so change no event.
+    runs = groupby(section.versions, key=lambda version: version[:-1])
+    section = section._replace(versions=tuple(next(run) for _, run in runs))
 
     def events_of_version(version: SectionVersion) -> Iterator[CalendarEvent]:
         positions: dict[date, int] = {}

@@ -127,9 +127,7 @@ def terms_shown_in_feeds(history: RequestHistory) -> list[str]:
     """Return the terms that feeds show: the open ones that have dates, and are not being prepared."""
     term_names = []
     for name, term in history.terms.items():
-        rules = history.rules(name)
-        is_being_prepared = rules is not None and rules.is_being_prepared
-        if term.closed_seq is None and term.calendar_at(history.seq) and not is_being_prepared:
+        if term.closed_seq is None and term.calendar_at(history.seq) and history.is_published(name):
             term_names.append(name)
     return term_names
 

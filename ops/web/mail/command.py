@@ -85,7 +85,4 @@ def _print_notes(config: ClusterConfig, settings: MailConfig) -> None:
     names = config.faculty_names()
     if missing := [f"{name} ({number})" for number, name in names.items() if number not in settings.faculties]:
         echo(f"note: mail.faculties has no mailbox for {printable_text(', '.join(missing))}", err=True)
-        echo(
-            "note: without a mailbox, requests go to the coordinators, or else to the operators",
-            err=True,
-        )
+        echo("note: without a mailbox, requests go to the coordinators, or else to the operators", err=True)

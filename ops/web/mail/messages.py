@@ -11,7 +11,7 @@ from ops.web.mail.addresses import address_of_person, is_within_domain, staff_ad
 from ops.web.mail.notice_texts import describe_notice, describe_term_dates, loses_room
 from ops.web.mail.relay import Draft
 from ops.web.rooms.views.links import request_url
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import CLOSED, RequestHistory
 from projections.rooms.queries import notices
 from projections.rooms.queries.notices import FACULTY_PREFIX, OWNER_PREFIX, Notice
 
@@ -90,7 +90,10 @@ class _MessageWriter:
         )
         for notice in described[:BOOKINGS_MAX]:
             lines = describe_notice(self._history, notice, self._now, translate, is_personal=is_personal)
-            paragraphs.append("\n".join([*lines, url + request_url(notice.change.after.number)]))
+            booking = notice.change.after
+            # An instructor cannot open the classes of a closed term.
+            has_page = not is_personal or booking.owner or booking.state != CLOSED
+            paragraphs.append("\n".join([*lines, url + (request_url(booking.number) if has_page else list_path)]))
         if (omitted := len(described) - BOOKINGS_MAX) > 0:
             paragraphs.append(f"{translate('mail.more', count=omitted)}\n{url}{list_path}")
         paragraphs = list(dict.fromkeys(paragraphs))  # one booking can replace several

@@ -50,6 +50,20 @@ class HistoryLookups(RoomOccupants):
             if self.term_of(row) == term:
                 yield Booking(self, row, self.seq)
 
+    def bookings_with_names(self, term: str, names: Iterable[str], after: int) -> Iterator[Booking]:
+        """Yield a term's bookings above number `after` that may be sections with these names, oldest first."""
+        folded_names = set(map(fold_for_search, names))
+        # A section's name begins with its program's.
+        prefixes = {name[:end] for name in folded_names for end in range(1, len(name) + 1)}
+        programs = {key for key, name in self.programs.items() if fold_for_search(name) in prefixes}
+        askers = {index for index, asker in enumerate(self.askers.values) if asker[:2] in programs}
+        for row in range(self.row_count_until(after), len(self.decided)):
+            if self.term_of(row) != term:
+                continue
+            also = (self.parameters_of(row).fit or ANY).also
+            if self.asker[row] in askers or (also and not folded_names.isdisjoint(map(fold_for_search, also))):
+                yield self.booking(row)
+
     def rules(self, term: str, at: int | None = None) -> TermRules | None:
         """Return a term's rules, or None if it has none."""
         changes = reversed(self.rule_records.rules.get(term, ()))

@@ -19,6 +19,7 @@ from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
+from projections.rooms.queries.personal_bookings import is_shown_to_instructors
 
 FACULTY_PREFIX: Final = "faculty:"
 OWNER_PREFIX: Final = "owner:"
@@ -119,7 +120,7 @@ def _concerns_instructors(history: RequestHistory, step: BookingStep) -> bool:
         return False
     # An import may move a class that it has only just booked.
     is_first_import = step.import_id is not None and step.import_id == booking.step_at(booking.number).import_id
-    return history.is_published(booking.term.name, step.seq) and not is_first_import
+    return is_shown_to_instructors(history, step) and not is_first_import
 
 
 def _notices_for_instructor(account: str, notice: Notice, replacements: list[Booking], now: Moment) -> list[Notice]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from functools import cache
 from itertools import chain
@@ -152,13 +152,26 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     A request replaces an earlier one of the same section, also at other hours, if it was confirmed or denied in turn.
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
     """
-    remaining, _ = _trace_denials(history, term)
+    remaining, _ = _trace_denials(_requests_that_may_replace_denials(history, term))
     return [denial.row for denial in remaining if not denial.dismissed_seq]
+
+
+def open_denials_among(history: RequestHistory, bookings: Iterable[Booking]) -> set[int]:
+    """Return the rows of a few bookings that are `open_denials`, without tracing every other denial of their terms."""
+    denials = {booking.row: booking for booking in bookings if booking.state == DENIED and not booking.dismissed_seq}
+    names = [name for denial in denials.values() for name in denial.registered_names]
+    rows: set[int] = set()
+    for term in {denial.term.name for denial in denials.values()}:
+        first_denial = next(history.bookings(term, [DENIED]))
+        requests = history.bookings_with_names(term, names, after=first_denial.number - 1)
+        remaining, _ = _trace_denials(each for each in requests if each.state in (DENIED, CONFIRMED, RELEASED))
+        rows.update(denial.row for denial in remaining)
+    return rows & denials.keys()
 
 
 def replacement_of(history: RequestHistory, denial: Booking) -> Booking | None:
     """Return the request that has taken the place of a denied one, if any (see `open_denials`)."""
-    _, replacements = _trace_denials(history, denial.term.name)
+    _, replacements = _trace_denials(_requests_that_may_replace_denials(history, denial.term.name))
     latest = denial
     while latest.number in replacements and replacements[latest.number].number > latest.number:
         latest = replacements[latest.number]
@@ -171,18 +184,18 @@ def denial_replaced_by(history: RequestHistory, booking: Booking) -> Booking | N
     earlier = list(history.search(lambda other: other.program == booking.program, term, [DENIED], booking.number))
     if not earlier:
         return None
-    _, replacements = _trace_denials(history, term)
+    _, replacements = _trace_denials(_requests_that_may_replace_denials(history, term))
     for denial in earlier:
         if denial.number in replacements and replacements[denial.number].number == booking.number:
             return denial
     return None
 
 
-def _trace_denials(history: RequestHistory, term: str) -> tuple[list[Booking], dict[int, Booking]]:
+def _trace_denials(requests: Iterable[Booking]) -> tuple[list[Booking], dict[int, Booking]]:
     """Return the denials that no later request has replaced and, by the number of each other one, its replacement."""
     denials = defaultdict[tuple[int, str, int, bool], list[Booking]](list)
     replacements: dict[int, Booking] = {}
-    for booking in _requests_that_may_replace_denials(history, term):
+    for booking in requests:
         if booking.is_undone:
             continue
         original = booking.at(0)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from projections.rooms.history.booking import Booking
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 
 
@@ -13,3 +13,12 @@ def personal_bookings(history: RequestHistory, account: str) -> list[Booking]:
         if history.is_published(booking.term.name):
             bookings[booking.number] = booking
     return [bookings[number] for number in sorted(bookings)]
+
+
+def is_shown_to_instructors(history: RequestHistory, step: BookingStep) -> bool:
+    """Return whether a change and its reason may appear on an instructor's page and in their mail."""
+    if not history.is_published(step.after.term.name, step.seq):
+        return False
+    # The reason for new accounts or details is written for staff, and is often about a colleague.
+    before, after = step
+    return step.kind != "Corrected" or (before.hours, before.placements) != (after.hours, after.placements)

@@ -13,17 +13,11 @@ from ops.text.requests import named_rooms
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.booking_advice import (
-    describe_room_problems,
-)
+from ops.web.rooms.views.booking_advice import describe_room_problems
 from ops.web.rooms.views.date_fields import describe_breaks
 from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, url_with_query
 from ops.web.rooms.views.request_meetings import meeting_rows
-from ops.web.rooms.views.selected_meeting import (
-    SelectedMeeting,
-    has_ended,
-    selected_meeting,
-)
+from ops.web.rooms.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
 from ops.web.server import translations_for
 from projections.rooms.history.store import CONFIRMED, DENIED
 from projections.rooms.queries.request_schedules import Schedule, schedule_of

@@ -15,6 +15,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import DECLINED, OWNER_REMOVED, REQUESTER_ROLE, WITHDRAWN, owner_of
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.personal_bookings import is_shown_to_instructors
 
 
 class RequestSummary(NamedTuple):
@@ -54,8 +55,7 @@ def timeline_entries(
     entries = []
     for step in booking.timeline():
         if booking.owner == account or step.seq > booking.answered_seq > 0:
-            # An instructor does not see the drafts of a term that was being prepared.
-            if booking.owner or history.is_published(booking.term.name, step.seq):
+            if booking.owner == account or is_shown_to_instructors(history, step):
                 text = _step_in_words(step, account, translate)
                 entries.append(TimelineEntry(step.ts_us, text, reason_for_owner(history, step, translate)))
         elif step.seq == booking.answered_seq:
@@ -85,7 +85,7 @@ def _correction_in_words(step: BookingStep, is_own_change: bool, translate: Tran
     effect = step.effect()
     phrases = list(meeting_changes_in_words(effect, translate))
     phrases += [move_in_words(move, translate) for move in effect.moved if move.to]
-    if effect.unplaced is not None:
+    if effect.unplaced is not None and not all(move.to for move in effect.moved):  # not an earlier loss
         phrases.append(append_date_limits(translate("effects.no_room"), effect.unplaced, translate))
     if not phrases:
         return translate("my_requests.steps.Corrected")

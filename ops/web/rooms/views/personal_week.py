@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
-from functools import cache, partial
 from typing import NamedTuple
 
 from ops.terminal.time_zone import today
@@ -17,7 +16,7 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.effects import booking_of
-from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.pending_decisions import open_denials_among
 from projections.rooms.queries.personal_bookings import personal_bookings
 from projections.rooms.queries.request_schedules import schedule_of_booking
 
@@ -42,15 +41,20 @@ class PersonalWeek:
     def __init__(self, history: RequestHistory, account: str, monday: date, translate: Translations) -> None:
         self._history, self._translate = history, translate
         self.days = [monday + timedelta(offset) for offset in range(7)]
-        self.bookings = _current_bookings(history, account, min(monday, today()))
-        self._meetings = {booking: self._list_meetings(booking) for booking in self.bookings}
+        bookings = _current_bookings(history, account, min(monday, today()))
+        self._meetings = {booking: self._list_meetings(booking) for booking in bookings}
+        # A booking that an import replaced keeps its past meetings, but must not be listed as a cancelled class.
+        origins = filter(None, (booking.origin for booking in bookings))
+        replaced = {seq for origin in origins for seq in origin.replaces}
+        self.bookings = [each for each in bookings if each.state == CONFIRMED or each.confirmed_seq not in replaced]
 
     def next_meeting(self) -> WeekEntry | None:
         """Return the meeting that is under way, or else the next one, whatever its week."""
         candidates = {}
         for booking, meetings in self._meetings.items():
             upcoming = next((meeting for meeting in meetings if not has_ended(meeting)), None)
-            if upcoming and not booking.is_pending_request:
+            # A booking without times is always under way, and would hide every class.
+            if upcoming and booking.requirements.hours and not booking.is_pending_request:
                 candidates[upcoming] = booking
         first = min(candidates, default=None)
         return None if first is None else self._build_entry(candidates[first], first)
@@ -104,6 +108,8 @@ class PersonalWeek:
     def _former_rooms(self, booking: Booking, meeting: Occurrence, rooms: list[str]) -> list[str]:
         """Return the rooms from which a meeting was last moved, if the lecturer may still expect it there."""
         used_rooms = {booking.term.catalog.ids[placement.room] for placement in booking.placements}
+        if not booking.owner and used_rooms == set(rooms):  # most classes, whose many revisions are enrollments
+            return []
         for seq in reversed(booking.revision_seqs):
             former_rooms = _room_ids(booking.at(seq - 1), meeting)
             if former_rooms and former_rooms != rooms:
@@ -125,15 +131,12 @@ class PersonalWeek:
 
 def _current_bookings(history: RequestHistory, account: str, since: date) -> list[Booking]:
     """Return a person's bookings in the terms that had not ended by `since`, ordered by date."""
-    open_denials_in = cache(partial(open_denials, history))
+    current = [each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since]
+    open_denials = open_denials_among(history, current)
     bookings = []
-    for booking in personal_bookings(history, account):
-        if booking.calendar is not None and booking.calendar.last < since:
-            continue
+    for booking in current:
         # An import leaves ended and replaced requests behind, which were never a lecturer's classes.
-        is_class = booking.state == CONFIRMED or bool(booking.past_placements)
-        if booking.state == DENIED and not booking.dismissed_seq:
-            is_class = booking.row in open_denials_in(booking.term.name)
+        is_class = booking.state == CONFIRMED or booking.past_placements or booking.row in open_denials
         if is_class or booking.owner:
             bookings.append(booking)
     return sorted(bookings, key=_date_sort_key)

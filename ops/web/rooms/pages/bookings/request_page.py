@@ -35,9 +35,7 @@ from ops.web.rooms.views.booking_advice import (
 from ops.web.rooms.views.booking_page import booking_page_context
 from ops.web.rooms.views.links import MEETING_PATH, request_url, undo_url
 from ops.web.rooms.views.request_meetings import room_rows, rooms_by_building
-from ops.web.rooms.views.selected_meeting import (
-    require_lifecycle_from_url,
-)
+from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user

@@ -156,7 +156,7 @@ def _filled_form_url(booking: Booking) -> str:
 
 
 def _future_meetings(booking: Booking) -> list[Occurrence]:
-    if booking.reported_state != CONFIRMED or not booking.hours:
+    if booking.reported_state != CONFIRMED or not booking.requirements.hours:
         return []
     meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
     return [meeting for meeting in meetings if not has_begun(meeting, Moment.of(now()))]

@@ -9,6 +9,7 @@ import pytest
 from projections.rooms.commands import (
     Amendment,
     Change,
+    CloseTerm,
     CorrectPlacements,
     Release,
     SetTermDates,
@@ -68,7 +69,7 @@ def test_only_changed_meetings_are_news(campus):
     assert campus.mail() == {}
     campus.correct(amendments=(Amendment(1, "Calculus", 30, details=(("note", "a"),)),))
     assert mail_of(campus) == {}
-    campus.correct(amendments=(Amendment(1, "Calculus", details=(("note", "secret"),)),))
+    campus.correct(amendments=(Amendment(1, "Calculus", details=(("note", "secret"),)),), reason="a secret")
     campus.move()
     assert "secret" not in mail_of(campus)[EVA].body
 
@@ -96,6 +97,11 @@ def test_cancellation_reaches_the_faculty_and_the_other_instructor(campus):
     assert list(mail) == ["luis@example.edu", TOM]
     assert all("No longer meets October 12, 8:00–10:00" in draft.body for draft in mail.values())
     assert [("surgery" in draft.body, EVA in draft.body) for draft in mail.values()] == [(True, True), (False, False)]
+
+
+def test_notice_of_a_closed_term_links_to_a_page_that_instructors_can_open(campus):
+    campus.run(CloseTerm(TERM, OPERATOR))
+    assert f"{CONFIG.url}/mi-semana\n" in mail_of(campus)[TOM].body
 
 
 def test_holiday_is_named_once(campus):
