@@ -162,7 +162,7 @@ def test_a_booking_without_times_does_not_hide_the_next_class(site, course, lect
     site.run("request", "Office", 1, 0, "--faculty", 1, "--term", TERM, "--need", "A-59", "--account", course.account)
     lecturer.reload()
     [office] = site.rows("allocations", "--program", "Office")
-    site.run("release", office["transaction_id"], "--whole-term", "--reason", "other tests count the free rooms")
+    site.run("release", office["transaction_id"], "--faculty", 1, "--whole-term", "--reason", "other tests need it")
     assert "Office" in lecturer.text("#bookings") and course.name in lecturer.text("#next")
 
 

@@ -51,17 +51,17 @@ class HistoryLookups(RoomOccupants):
                 yield Booking(self, row, self.seq)
 
     def bookings_with_names(self, term: str, names: Iterable[str], after: int) -> Iterator[Booking]:
-        """Yield a term's bookings above number `after` that may be sections with these names, oldest first."""
+        """Yield an open term's bookings above number `after` that may be sections with these names, oldest first."""
         folded_names = set(map(fold_for_search, names))
         # A section's name begins with its program's.
         prefixes = {name[:end] for name in folded_names for end in range(1, len(name) + 1)}
         programs = {key for key, name in self.programs.items() if fold_for_search(name) in prefixes}
         askers = {index for index, asker in enumerate(self.askers.values) if asker[:2] in programs}
-        for row in range(self.row_count_until(after), len(self.decided)):
-            if self.term_of(row) != term:
-                continue
-            also = (self.parameters_of(row).fit or ANY).also
-            if self.asker[row] in askers or (also and not folded_names.isdisjoint(map(fold_for_search, also))):
+        cross_listed = self.wishes.cross_listed_names(term)
+        wishes = {index for index, also in cross_listed if not folded_names.isdisjoint(map(fold_for_search, also))}
+        first = self.row_count_until(after)
+        for row, (asker, wish) in enumerate(zip(self.asker[first:], self.wish[first:], strict=True), first):
+            if (asker in askers or wish in wishes) and self.term_of(row) == term:
                 yield self.booking(row)
 
     def rules(self, term: str, at: int | None = None) -> TermRules | None:

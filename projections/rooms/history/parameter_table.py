@@ -56,6 +56,13 @@ class ParameterTable(Sequence[RequestParameters]):
         """Yield the index and value of each of a term's parameters."""
         return ((index, self[index]) for index in self._indexes_by_term.get(term, ()))
 
+    def cross_listed_names(self, term: str) -> Iterator[tuple[int, tuple[str, ...]]]:
+        """Yield the index and `Requirements.also` of an open term's parameters that have any."""
+        for index in self._indexes_by_term.get(term, ()):
+            parameters = self._decoded_parameters[index]
+            if parameters is not None and parameters.fit is not None and parameters.fit.also:
+                yield index, parameters.fit.also
+
     def has_term(self, term: str) -> bool:
         """Return whether a term has any request."""
         return term in self._indexes_by_term
