@@ -69,6 +69,8 @@ def test_a_facultys_key_cannot_change_people(site):
 
 
 def test_operator_adds_a_coordinator_of_two_faculties(site, check_look):
+    # The log learns a faculty's name from its first request.
+    site.run("request", "Choir", 1, 0, "--faculty", 1, "--when", "Fr 8-9")
     page = site.browse(PEOPLE, language="en")
 
     def add(name):
