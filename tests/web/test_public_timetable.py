@@ -30,7 +30,7 @@ from tests.api.page_routes import routes_of, urls_of
 from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, TERM, TODAY, Campus, on
 
 DAY = "2027-03-15"
-WITHOUT_SIGN_IN = {"/entrar", "/salir", "/idioma", "/calendario/{code}.ics"}
+WITHOUT_SIGN_IN = {"/entrar", "/entrar/oidc", "/entrar/oidc/callback", "/salir", "/idioma", "/calendario/{code}.ics"}
 """The routes outside /horario that need no session, whether or not the timetable is public."""
 
 

@@ -27,7 +27,7 @@ def test_a_lecturer_asks_in_four_clicks_and_a_coordinator_approves_in_two_after_
     lecturer.get_by_role("link", name="A-1, 14:00–15:00").click()
     expect(lecturer.get_by_label("Title")).to_be_focused()
     lecturer.keyboard.type("Review session")
-    lecturer.get_by_label("Faculty").select_option("1")
+    lecturer.get_by_label("Faculty", exact=True).select_option("1")
     lecturer.get_by_role("button", name="Ask for this room").click()
     expect(lecturer.locator(".outcome b")).to_have_text("Awaiting approval")
 
