@@ -9,7 +9,7 @@ from collections.abc import Collection, Container, Iterable, Iterator, Mapping, 
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from es.name_validation import normalize_nfc
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
@@ -57,11 +57,9 @@ from nodes.imports.tables.columns import (
 )
 from nodes.imports.tables.row_cleanup import strip_zero_decimals, with_normalized_numbers
 from nodes.imports.times.time_parser import are_mostly_times, are_weekday_cells, is_time
+from nodes.imports.values.meanings import AppliedMeanings
 from projections.rooms.domain.catalog import CLASSROOM
 from projections.rooms.domain.name_matching import normalize_name
-
-if TYPE_CHECKING:
-    from nodes.imports.values.column_meanings import ColumnMeanings
 
 _ROOM_COUNT_MAX: Final = 10
 """Requests rarely ask for more rooms than this, so larger numbers are taken as seat counts."""
@@ -220,7 +218,7 @@ class DetectedTable:
     similar_sheets: Sequence[str] = ()
     extra_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
     released_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
-    meanings: ColumnMeanings | None = None
+    meanings: AppliedMeanings | None = None
 
     @cached_property
     def _index_cache(self) -> dict[tuple[str, ...], Sequence[int]]:

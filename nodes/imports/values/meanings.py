@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Final, NamedTuple
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple, Protocol
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
 
@@ -32,6 +33,17 @@ class Answers(NamedTuple):
     meanings: Sequence[ValueMeaning] = ()
     keeps_columns: bool = False
     forgets: bool = False
+
+
+class AppliedMeanings(Protocol):
+    """The meanings that were applied to a table, with its original values. See `ColumnMeanings`."""
+
+    names: list[str]
+    by_column: dict[int, dict[str, str]]
+
+    def all(self) -> Iterator[ValueMeaning]: ...
+    def meaning_of(self, index: int, value: str) -> str: ...
+    def count_values(self, indexes: Sequence[int]) -> Counter[str]: ...
 
 
 def parse_meaning(text: str) -> str:

@@ -10,8 +10,8 @@ from nodes.imports.request_rows import CODE, CRN, GROUP, NOTE, PROGRAM, WEEKDAYS
 from nodes.imports.tables.columns import FROM, HOURS, IGNORED, LABELS, ROOM
 from nodes.imports.tables.table_detection import DetectedTable
 from nodes.imports.times.time_parser import mentions_time
-from nodes.imports.values.column_meanings import ColumnMeanings, value_key
-from nodes.imports.values.meanings import COLUMN_RANGE, NOTHING, OTHER_VALUES, UNDECIDED
+from nodes.imports.values.column_meanings import value_key
+from nodes.imports.values.meanings import COLUMN_RANGE, NOTHING, OTHER_VALUES, UNDECIDED, AppliedMeanings
 
 UNCLEAR, ANSWERED, MARKS, UNUSED = _ROLES = "unclear", "defined", "marks", "unused"
 """Why a column is shown, the most urgent reason first."""
@@ -61,7 +61,7 @@ def summarize_values(
 
 def _summarize_columns(
     table: DetectedTable,
-    meanings: ColumnMeanings,
+    meanings: AppliedMeanings,
     indexes: Sequence[int],
     quoted: Collection[str],
     unknown_rooms: Collection[str],

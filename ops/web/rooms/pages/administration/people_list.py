@@ -18,7 +18,7 @@ from projections.rooms.history.store import RequestHistory
 
 
 @dataclass
-class PersonRow:
+class ListedPerson:
     name: str
     logged: Person
     grants: list[AccessGrant] = field(default_factory=list)
@@ -47,13 +47,13 @@ def search_people(
     query: str,
     faculties: Mapping[int, str],
     translate: Translations,
-) -> list[PersonRow]:
+) -> list[ListedPerson]:
     """Return the people whose name or roles have every word of `query`, sorted by name."""
     directory = history.directory
-    rows = {person.account: PersonRow(person.account, person) for person in directory.list_people()}
+    rows = {person.account: ListedPerson(person.account, person) for person in directory.list_people()}
 
-    def row_of(name: str) -> PersonRow:
-        return rows.setdefault(person_key(name), PersonRow(name, directory.person(name)))
+    def row_of(name: str) -> ListedPerson:
+        return rows.setdefault(person_key(name), ListedPerson(name, directory.person(name)))
 
     for grant in filter(bears_person_name, grants):
         row_of(grant.name).grants.append(grant)
