@@ -112,7 +112,9 @@ def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningClust
     rooms_file, path = tmp_path / "rooms.csv", tmp_path / "sections.csv"
     rooms_file.write_text("room,seats,labels\nPC-1,30,computers\nA-1,40,\n")
     assert aulario("term", "open", term, "--rooms", rooms_file, "--dir", healed.directory, "--yes").returncode == 0
-    times = [f"{day} {hour}:00-{hour + 1}:00" for day in ("Mo", "Tu", "We", "Th", "Fr") for hour in range(8, 20)]
+    # The import must last for several polls, or it could finish before the kill.
+    slots = itertools.product(("Mo", "Tu", "We", "Th", "Fr", "Sa", "Su"), range(7, 22), (0, 15, 30, 45))
+    times = [f"{day} {hour:02}:{minute:02}-{hour:02}:{minute + 10}" for day, hour, minute in slots]
     rows = [f"Course,{n}{needs},20,{when},{needs}" for n, when in enumerate(times) for needs in ("", "computers")]
     path.write_text("\n".join(["course,group,seats,schedule,needs", *rows]))
     primary = healed.active()
@@ -123,5 +125,6 @@ def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningClust
         stdout, _ = process.communicate(timeout=4 * WITHIN_S)
     results = [json.loads(line) for line in stdout.splitlines()]
     assert process.returncode == 0, (tmp_path / "stderr").read_text()
-    assert [(result["line"], *result["aulas"]) for result in results] == list(enumerate(["A-1", "PC-1"] * 60, start=2))
+    expected_rooms = list(enumerate(["A-1", "PC-1"] * len(times), start=2))
+    assert [(result["line"], *result["aulas"]) for result in results] == expected_rooms
     assert len({result["recibo"]["epoch"] for result in results}) > 1, "the primary was killed too late"
