@@ -27,6 +27,7 @@ from nodes.replication.datadir import FIRST_EPOCH
 from nodes.rooms.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from projections.rooms.commands import Answer, CloseTerm, Command, Proposal, Release, Reserve
+from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.events import OPERATOR_ACTOR, faculty_actor
 from projections.rooms.machine import RoomsMachine
 
@@ -65,7 +66,7 @@ def write_logs(
     config: ClusterConfig,
     transactions: int,
     request: Callable[[int], Reserve],
-    before: Callable[[Sequence[int]], Iterable[Command]] = lambda _numbers: (),
+    before: Callable[[Sequence[int]], Iterable[Command | ChangeDirectory]] = lambda _numbers: (),
 ) -> int:
     """Process generated requests, write their events to all servers' empty logs, and return the number of events.
 
@@ -99,7 +100,7 @@ class _History:
         started: kernel.EpochStarted,
         transactions: int,
         request: Callable[[int], Reserve],
-        before: Callable[[Sequence[int]], Iterable[Command]],
+        before: Callable[[Sequence[int]], Iterable[Command | ChangeDirectory]],
     ) -> Iterator[Batch]:
         """Yield the batches of a log that starts an epoch and then contains all transactions.
 
@@ -129,7 +130,7 @@ class _History:
         self._end = head_of(batch)
         return batch
 
-    def _do(self, builder: BatchBuilder, command: Command) -> object:
+    def _do(self, builder: BatchBuilder, command: Command | ChangeDirectory) -> object:
         decision = self._rooms.decide(command, builder.ts_us)
         assert isinstance(decision, Accepted), decision
         for event in decision.events:
