@@ -1,4 +1,4 @@
-"""Internal: restore people as they were at the backup's end, so that an earlier moment revives nobody's access."""
+"""Internal: restore people from the end of a backup, so that `--at` cannot undo a removal."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What pages need from a request: its user, language and cookies. ops.web.authentication identifies the user."""
+"""Read a request's user, language and cookies. ops.web.authentication identifies the user."""
 
 from __future__ import annotations
 

@@ -221,7 +221,7 @@ def build_combined_request(
         accounts=tuple(sorted({account for requirements in all_requirements for account in requirements.accounts})),
     )
     stated = frozenset(name for member in members for name in member.stated or ())
-    if not all(member.has_stated_field(ACCOUNTS) for member in members):  # an unreadable cell removes nobody
+    if not all(member.has_stated_field(ACCOUNTS) for member in members):  # an unreadable cell removes no account
         stated -= {ACCOUNTS}
     first = members[0]
     transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, fit))

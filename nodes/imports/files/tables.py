@@ -101,7 +101,7 @@ def decode_windows_1252(data: bytes) -> str | None:
 
 
 class RowMeaning(NamedTuple):
-    """What the meanings of its values do to a row.
+    """The effects of value meanings on a row.
 
     skipped_by, new_value: The column and the value that skip the row, or that have no meaning yet.
     week_limits: Bit sets of weeks. The row meets only in the weeks that all of them have.

@@ -2,7 +2,7 @@
 
 
 class SignInUnavailable(Exception):
-    """Nobody can sign in, because of a setting, a file or the provider. The message is for operators."""
+    """Sign-in is unavailable because of a setting, a file or the provider. The message is for operators."""
 
 
 class SignInRefused(Exception):
