@@ -361,37 +361,35 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "term": ConfigKey(
         _check_string,
         _TEXT,
-        "the term of requests that name none, until one is [chosen](../use/terms.md#start-the-next-term)",
+        "the default term of requests, until a current term is [chosen](../use/terms.md#start-the-next-term)",
     ),
     "terms": ConfigKey(
         _check_terms,
         f"list of 1 to {TERMS_MAX} names",
-        "the only terms that requests may name; `term` must be one of them",
+        "the terms that requests may name, with the exceptions below; must include `term`",
     ),
     "security": ConfigKey(
         _choice_checker(*SECURITY),
         _format_choices(SECURITY),
-        "`curve`: every connection is encrypted and needs a key. `none`: neither, and every endpoint must be on this "
-        "host. `none-exposed`: neither, and other hosts may reach the endpoints",
+        "`curve`: every connection is encrypted and needs a key. `none`: no encryption or keys, and every endpoint "
+        "must be on this host. `none-exposed`: like `none`, but other hosts may reach the endpoints",
     ),
     "keys": ConfigKey(_check_path, _PATH, "directory of the key files"),
-    "preferred": ConfigKey(_check_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
+    "preferred": ConfigKey(_check_name, "name of a server", "the primary of a new cluster"),
     "workers": ConfigKey(
         _check_integer,
         f"1 to {WORKERS_MAX}",
-        "worker processes per server, which decode requests and encode answers; without `lbb` faculties, they start "
-        "on first use",
+        "worker processes per server, which decode requests and encode answers",
     ),
     "workers_for": ConfigKey(
         _choice_checker(*WORKERS_FOR),
         _format_choices(WORKERS_FOR),
-        "which requests go through the workers: only those of the request-reply pattern, or all",
+        "which requests go through the workers: only those of [`lbb` faculties](#faculties), or all",
     ),
     "catalog": ConfigKey(
         _check_path,
         "path of a CSV file or spreadsheet",
-        "the [list](../use/lists.md) of rooms that a new term opens with: columns `id`, `kind` (`classroom` or `lab`), "
-        "`building`, `seats`, or equivalent titles",
+        "the [list](../use/lists.md) of rooms that a new term opens with",
     ),
     "catalog_reserves_rooms": ConfigKey(
         _check_flag,
@@ -423,24 +421,24 @@ TIMING: Mapping[str, ConfigKey] = {
         "the preset that supplies the other values; `slow` is for machines that pause",
     ),
     "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages); doubled while idle"),
-    "lease_ms": _duration_key("how long a primary tries to hand over its role before it continues to serve"),
+    "lease_ms": _duration_key("how long a primary tries to hand over its role before it gives up and serves again"),
     "stall_ms": _duration_key("if one disk write takes longer, the server goes silent so that another can take over"),
     "shrink_ms": _duration_key("how long a primary waits for a backup's acknowledgement before continuing without it"),
-    "grace_ms": _duration_key("how long a backup waits for a silent primary; one that exits is replaced at once"),
+    "grace_ms": _duration_key("how long a backup waits for a silent primary; a primary that exits is replaced at once"),
     "hb_interval_ms": _duration_key(
         "interval between the primary's heartbeats to the faculties; backups and an idle primary send fewer"
     ),
     "hb_liveness": ConfigKey(
-        _check_integer, f"1 to {MILLISECONDS_MAX}", "silent heartbeat intervals before a faculty tries another server"
+        _check_integer,
+        f"1 to {MILLISECONDS_MAX}",
+        "how many heartbeats a faculty may miss before it tries another server",
     ),
     "ack_timeout_ms": _duration_key("how long a proposal holds its rooms; the faculty must answer within this time"),
     "retry_ms": _duration_key(
         "how long a faculty waits for a server's reply before resending a request; a busy `lbb` faculty waits up to "
         "four times as long"
     ),
-    "answer_ms": _duration_key(
-        "a program gets an answer within this time, `UNKNOWN` if the result is not known by then"
-    ),
+    "answer_ms": _duration_key("how long a faculty tries to get a result before it answers `UNKNOWN` to the program"),
 }
 LIMITS: Mapping[str, ConfigKey] = {
     "requests_per_s": _limit_key("sustained requests per second"),
@@ -470,9 +468,9 @@ SERVER: Mapping[str, ConfigKey] = {
         "metrics, health and status of the web interface on this server's machine; if set, `aulario status --wait` "
         "waits for that interface",
     ),
-    "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of that interface's pages and API"),
-    "web_socket": ConfigKey(_check_socket_path, "path of a Unix socket", "replaces `web.socket` for that interface"),
-    "web_host": ConfigKey(_check_host_name, "host name", "that interface's name in `web.certificate` and in links"),
+    "web_port": ConfigKey(_check_port, f"1 to {PORT_MAX}", "the port of the web interface's pages and API"),
+    "web_socket": ConfigKey(_check_socket_path, "path of a Unix socket", "replaces `web.socket` on this machine"),
+    "web_host": ConfigKey(_check_host_name, "host name", "the web interface's name in `web.certificate` and links"),
 }
 WITNESS: Mapping[str, ConfigKey] = {
     "endpoint": _zmq_endpoint_key("receives requests from the servers"),
@@ -487,7 +485,7 @@ FACULTY: Mapping[str, ConfigKey] = {
     "pattern": ConfigKey(
         _choice_checker(*PATTERNS),
         _format_choices(PATTERNS),
-        "how it connects to the servers: `async` sends many requests over one connection; `lbb` is a broker that "
+        "`async` sends many requests to a server over one connection; `lbb` (load-balancing broker) "
         "opens one request-reply connection for each transaction",
     ),
     "one_round_trip": ConfigKey(
@@ -516,43 +514,55 @@ WEB: Mapping[str, ConfigKey] = {
     "people": ConfigKey(
         _check_people,
         "table of name = list of principals",
-        "the principals that each signed-in user may act as; a proxy's other users can only read, or only ask for "
-        'rooms if `"*" = ["requester"]`',
+        "the principals that each signed-in user may act as. Unlisted users who sign in through a proxy can only "
+        'read; with `"*" = ["requester"]`, they can only ask for rooms',
     ),
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
     ),
     "certificate": ConfigKey(_check_path, _PATH, "the certificate for HTTPS, followed by those of its issuers (PEM)"),
-    "key": ConfigKey(_check_path, _PATH, "its unencrypted private key (PEM)"),
+    "key": ConfigKey(_check_path, _PATH, "the certificate's unencrypted private key (PEM)"),
     "oidc": ConfigKey(_check_oidc, "table", "see [`[web.oidc]`](#weboidc)"),
 }
 _CLAIM_RULES = "table of claim = value or list of values"
 OIDC: Mapping[str, ConfigKey] = {
-    "issuer": ConfigKey(_check_issuer, "`https://` URL", "the provider, exactly as in its tokens; required"),
+    "issuer": ConfigKey(_check_issuer, "`https://` URL", "the provider's URL, exactly as in its tokens; required"),
     "client_id": ConfigKey(_check_string, _TEXT, "Aulario's id at the provider; required"),
-    "client_secret_file": ConfigKey(_check_path, _PATH, "file with its secret"),
+    "client_secret_file": ConfigKey(_check_path, _PATH, "file with the client secret"),
     "url": ConfigKey(_check_sign_in_url, "`https://HOST`", "where users open the pages; required"),
-    "domains": ConfigKey(_check_domains, "list of domains", "allowed in addresses, without subdomains; required"),
+    "domains": ConfigKey(
+        _check_domains,
+        "list of domains",
+        "the email domains that may sign in, not including their subdomains; required",
+    ),
     "ca": ConfigKey(_check_path, _PATH, "CA certificate file for the provider, if the system does not trust its CA"),
     "scope": ConfigKey(_check_scope, "names separated by spaces", "the scopes to ask for"),
     "account_claim": ConfigKey(_check_string, _TEXT, "the claim with a person's address"),
     "allow_unverified_email": ConfigKey(
         _check_flag, "`true`, `false`", "accept `email` without `email_verified`; safe only if users cannot edit it"
     ),
-    "required_claims": ConfigKey(_check_claim_rules, _CLAIM_RULES, "to sign in, each claim needs one of its values"),
-    "requester_claims": ConfigKey(_check_claim_rules, _CLAIM_RULES, "likewise, for an unlisted user to ask for rooms"),
+    "required_claims": ConfigKey(
+        _check_claim_rules, _CLAIM_RULES, "a user can sign in only if each of these claims has one of the listed values"
+    ),
+    "requester_claims": ConfigKey(
+        _check_claim_rules, _CLAIM_RULES, "the claims that an unlisted user needs to ask for rooms"
+    ),
 }
 MAIL: Mapping[str, ConfigKey] = {
     "relay": ConfigKey(_check_relay, "`HOST:PORT`", "the SMTP server; required"),
     "security": ConfigKey(
-        _choice_checker(*MAIL_SECURITY), _format_choices(MAIL_SECURITY), "their usual ports are 587, 465 and 25"
+        _choice_checker(*MAIL_SECURITY),
+        _format_choices(MAIL_SECURITY),
+        "how the connection to the relay is encrypted; the usual ports are 587, 465 and 25 respectively",
     ),
     "user": ConfigKey(_check_string, _TEXT, "the account at the relay"),
-    "password_file": ConfigKey(_check_path, _PATH, "file with its password"),
+    "password_file": ConfigKey(_check_path, _PATH, "file with the account's password"),
     "ca": ConfigKey(_check_path, _PATH, "CA certificate file for the relay, if the system does not trust its CA"),
     "sender": ConfigKey(_check_sender, "address", "the sender, optionally as `Name <address>`; required"),
     "domain": ConfigKey(
-        _check_domain, "domain", "completes a name that is not an address; instructors get mail only within it"
+        _check_domain,
+        "domain",
+        "appended to a user name that is not an address. Instructors get mail only in this domain and its subdomains",
     ),
     "url": ConfigKey(_check_site_url, "`https://HOST`", "where users open the pages, for links; required"),
     "language": ConfigKey(_choice_checker(*MAIL_LANGUAGES), _format_choices(MAIL_LANGUAGES), "language of messages"),
@@ -561,7 +571,7 @@ MAIL: Mapping[str, ConfigKey] = {
     "quiet_ms": ConfigKey(
         _check_mail_interval,
         f"1 to {MILLISECONDS_MAX}",
-        "notices are sent once changes pause for this long, or after ten times as long",
+        "notices wait until nothing has changed for this long, but at most ten times this long",
     ),
     "takeover_ms": ConfigKey(
         _check_mail_interval,
