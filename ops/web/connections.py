@@ -19,6 +19,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from uvicorn.protocols.http.h11_impl import H11Protocol
+from uvicorn.protocols.websockets.websockets_sansio_impl import WebSocketsSansIOProtocol
 
 from es.file_descriptors import RESERVED, available_descriptors
 
@@ -73,6 +74,13 @@ class _HttpConnection(H11Protocol):
     def handle_websocket_upgrade(self, event: Any) -> None:
         self._is_websocket = True
         super().handle_websocket_upgrade(event)
+
+
+class WebSocketConnection(WebSocketsSansIOProtocol):
+    def shutdown(self) -> None:
+        # If the page has just closed the WebSocket, uvicorn would raise InvalidState and abort the server's shutdown.
+        if not self.transport.is_closing():
+            super().shutdown()
 
 
 class HttpConnectionLimiter:

@@ -9,6 +9,8 @@ import uvicorn
 from starlette.requests import Request
 from starlette.responses import Response
 from uvicorn.server import ServerState
+from websockets.asyncio.client import connect
+from websockets.frames import CloseCode
 
 from ops.config.certificate import load_certificate
 from ops.web import connections
@@ -117,3 +119,32 @@ def test_unfinished_requests_have_a_deadline_that_a_steady_upload_extends(tls):
             assert [await is_answered(reader) for reader in (upload, slow, kept_alive)] == [True] * 3
 
     asyncio.run(check())
+
+
+@pytest.mark.parametrize("page_closes_first", [False, True])
+def test_shutdown_closes_a_websocket_once(page_closes_first):
+    state, close_codes = ServerState(), []
+
+    async def app(scope, receive, send):
+        await receive()
+        await send({"type": "websocket.accept"})
+        [connection] = state.connections
+        if page_closes_first:
+            message = await receive()  # this returns just before asyncio reports the lost connection
+            connection.shutdown()
+        else:
+            connection.shutdown()
+            message = await receive()
+        close_codes.append(message["code"])
+
+    async def check():
+        config = uvicorn.Config(app, log_config=None, ws=connections.WebSocketConnection)
+        limiter = connections.HttpConnectionLimiter(config=config, server_state=state, app_state={})
+        listener = socket.create_server(("127.0.0.1", 0))
+        limiter.serve(listener)
+        page = await connect(f"ws://127.0.0.1:{listener.getsockname()[1]}", proxy=None)
+        await page.close()
+        limiter.close()
+
+    asyncio.run(check())
+    assert close_codes == [CloseCode.NORMAL_CLOSURE if page_closes_first else CloseCode.SERVICE_RESTART]
