@@ -1,4 +1,4 @@
-"""List the public interface: `python -m tests.contract.public_interface COMMIT` adds what is new to `released/`."""
+"""List the public interface: `python -m tests.contract.public_interface VERSION` adds what is new to `released/`."""
 
 from __future__ import annotations
 
@@ -142,11 +142,11 @@ def _describe_routes(table: list[BaseRoute]) -> Iterator[str]:
             yield from (f"{line} for requesters" for line in _describe_routes(route._router.routes))
 
 
-def record_release(commit: str) -> None:
+def record_release(release: str) -> None:
     names = list(public_names())
     with TemporaryDirectory() as directory:
         lists = {
-            commit: names,
+            release: names,
             "tuple_lengths": list(tuple_lengths(names)),
             "commands": list(commands()),
             "routes": list(routes(Path(directory))),
