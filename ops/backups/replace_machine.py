@@ -99,7 +99,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         add_program_ids(contents, machine, program_ids)
         if generation is not None:
             (contents / bundle.GENERATION).write_text(f"{generation}\n", encoding="utf-8")
-        bundle.pack_bundle(contents, bundle_path, has_https=config.web.certificate is not None)
+        bundle.pack_bundle(contents, bundle_path, config.web)
 
         for key in new_keys:
             add_to_allow_list(announcement, key)

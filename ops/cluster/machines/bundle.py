@@ -23,9 +23,10 @@ from pathlib import Path
 from typing import IO, Final
 
 from es.durable_files import attach_path_to_errors
+from nodes.config.web_proxy import WebConfig
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 
-FORMAT: Final = 2
+FORMAT: Final = 3
 SUFFIX: Final = ".bundle"
 CLUSTER, KEYS, PROGRAMS, LOG = "cluster", "keys", "programs", "log"
 GENERATION: Final = "generation"
@@ -34,11 +35,9 @@ _HEADER: Final = re.compile(rb"aulario-bundle (\d+) ([0-9a-f]{64})\n")
 _HEADER_BYTES_MAX: Final = 100
 
 
-def pack_bundle(contents: Path, path: Path, *, has_https: bool = False) -> None:
+def pack_bundle(contents: Path, path: Path, web: WebConfig | None = None) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
-    # Earlier releases read only format 1. They would ignore a generation, and start a witness that stays empty.
-    # They also do not know the settings for HTTPS, which are in the configuration of every machine.
-    bundle_format = 2 if has_https or (contents / GENERATION).exists() else 1
+    bundle_format = _lowest_format(contents, web or WebConfig())
     partial = path.with_name(f".{path.name}.{os.getpid()}.part")
     try:
         with (
@@ -76,6 +75,16 @@ def unpack_bundle(path: Path, contents: Path) -> None:
             archive.extractall(contents)
     for member in contents.rglob("*"):
         member.chmod(0o700 if member.is_dir() else 0o600)
+
+
+def _lowest_format(contents: Path, web: WebConfig) -> int:
+    """Return the format of the first release that knows these files and settings, so that older ones refuse them."""
+    if web.oidc is not None:
+        return 3
+    # A release that ignored a generation would start a witness that stays empty.
+    if web.certificate is not None or (contents / GENERATION).exists():
+        return 2
+    return 1
 
 
 def _bundle_header(bundle_format: int, checksum: str) -> bytes:

@@ -106,7 +106,7 @@ def write_bundles(
                 (root / bundle.LOG / DATA_FILE).symlink_to(preferred.data / DATA_FILE)
                 if (directory / "web").exists():
                     shutil.copytree(directory / "web", root / bundle.CLUSTER / "web")
-            bundle.pack_bundle(root, path, has_https=config.web.certificate is not None)
+            bundle.pack_bundle(root, path, config.web)
     return bundles
 
 

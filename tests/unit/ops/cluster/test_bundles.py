@@ -13,6 +13,7 @@ from nodes.keys.secret_keys import stored_secrets
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.replication.datadir import load_rebuild_challenge
 from nodes.rooms.principals import KINDS
+from ops.cluster.session_key import read_session_key
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
 from tests.unit.ops.command import aulario
@@ -148,6 +149,15 @@ def test_a_bundle_in_format_2_gives_each_witness_the_generation_and_its_own_id(t
         challenges.append(load_rebuild_challenge(load_next_start_config(tmp_path / name)))
     assert [challenge.generation for challenge in challenges] == [2, 2]
     assert challenges[0].witness_id != challenges[1].witness_id
+
+
+def test_a_bundle_in_format_3_passes_on_the_secrets_of_openid_connect(tmp_path):
+    run(tmp_path, "join", FORMAT_1.with_name("format-3.bundle"), "--dir", "b")
+    run(tmp_path, "replace-machine", "a", "--dir", "b")
+    assert (tmp_path / "a.bundle").read_bytes().startswith(b"aulario-bundle 3 ")
+    run(tmp_path, "join", "a.bundle", "--dir", "a")
+    assert read_session_key(tmp_path / "a").secret == "5a" * 32
+    assert load_next_start_config(tmp_path / "a").web.oidc.client_secret_file.read_text() == "sample\n"
 
 
 @pytest.mark.parametrize(
