@@ -108,6 +108,9 @@ def _require_current_versions(config: ClusterConfig) -> None:
     if outdated:
         problem = f"not running version {version()}: {', '.join(outdated)}"
         raise CommandExit(f"{problem}; upgrade and restart them, then run this command again", REFUSED)
+    if unchecked := [name for name, status in statuses.items() if status is None]:
+        problem = f"could not check the version of {', '.join(unchecked)}"
+        echo(f"note: {problem}; upgrade and restart any of them that runs an older release", err=True)
 
 
 def _set_up_web_keys(config: ClusterConfig, local_names: Sequence[str]) -> Iterator[str]:

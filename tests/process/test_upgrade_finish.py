@@ -24,3 +24,13 @@ def test_an_option_is_needed_if_a_servers_version_cannot_be_checked(running):
     assert refusal.returncode == 3
     assert "could not check the version of server b" in refusal.stderr
     assert aulario("upgrade", "finish", "--config", file, "--no-version-check").returncode == 0
+
+
+def test_another_process_whose_version_cannot_be_checked_is_named(running):
+    file, text = running.directory / "no-witness.toml", config_path(running.directory).read_text(encoding="utf-8")
+    unused_url = f"http://127.0.0.1:{find_free_base_port(1)}"
+    file.write_text(text.replace(running.config.witness.http, unused_url), encoding="utf-8")
+
+    result = aulario("upgrade", "finish", "--config", file)
+    assert result.returncode == 0
+    assert "could not check the version of witness" in result.stderr
