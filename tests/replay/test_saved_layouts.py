@@ -55,6 +55,11 @@ def restored_history(name: str) -> RequestHistory:
     return restored
 
 
+@pytest.mark.parametrize("name", ["rooms-roles", "rooms-publication", "rooms-import-answers"])
+def test_stored_snapshots_of_level_3_equal_a_replay_of_their_log(name: str) -> None:
+    assert restored_history(name).directory.allows_people
+
+
 def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> None:
     history = restored_history("rooms-accounts")
     [taught], [denied] = map(history.bookings_of_instructor, (INSTRUCTOR, FORMER))

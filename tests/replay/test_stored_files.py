@@ -1,6 +1,6 @@
-"""Small files of the witness and of `keys/`, byte for byte as release 0.4.0 stores them. Never change these samples."""
+"""Small files of the witness and of `keys/`, byte for byte as releases store them. Never change these samples."""
 
-from es.replication.messages import RebuildChallenge
+from es.replication.messages import NO_LEASE_SUFFIX, RebuildChallenge, unpack_register
 from nodes.config.cluster import single_host_config
 from nodes.keys.public_keys import is_key_revoked
 from nodes.replication import witness_state_file
@@ -11,6 +11,10 @@ BOOTSTRAP = (
     + b"\x94\xb1rebuild-challenge\xa1c\x05\xa2w1"
 )
 REGISTER = bytes.fromhex("16367aacb67a4a017c8da8ab95682ccb390863780f7114dda0a0e0c55644c7c4") + b"second"
+NO_LEASE_REGISTER = (
+    bytes.fromhex("f8b1eeec0b33d4073532df9e8e79b8d66f8793a21231b2a0699979bfee8733c5")
+    + b"\x96\xa1c\x02\x92\xa1a\xa11\x91\x92\xa1a\xa11\x01\xaea.5.7.no-lease"
+)
 
 
 def test_replacement_witness_reads_its_stored_challenge(tmp_path):
@@ -27,6 +31,12 @@ def test_stored_register_is_read_and_replaced_beside_its_spare(tmp_path):
     assert witness_state_file.load(register) == b"second"
     witness_state_file.save(register, b"third")
     assert (witness_state_file.load(register), spare.read_bytes()) == (b"third", REGISTER)
+
+
+def test_stored_register_shows_that_its_primary_reads_without_a_lease(tmp_path):
+    (tmp_path / "register").write_bytes(NO_LEASE_REGISTER)
+    register = unpack_register(witness_state_file.load(tmp_path / "register"))
+    assert (register.epoch, register.author) == (2, f"a.5.7{NO_LEASE_SUFFIX}")
 
 
 def test_stored_marker_revokes_only_its_key(tmp_path):

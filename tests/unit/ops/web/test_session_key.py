@@ -39,8 +39,13 @@ def test_key_that_other_users_can_read_is_refused(tmp_path, key_file):
         read_session_key(tmp_path)
 
 
-def test_stored_cookie_is_accepted(tmp_path, key_file):
+def test_stored_cookie_is_accepted_until_it_is_signed_out(tmp_path, key_file):
     key_file.chmod(0o600)
     (tmp_path / "aulario.toml").write_text(SETTINGS)
-    person = UserSessions(load(tmp_path / "aulario.toml", {}, {}), tmp_path).user_for_cookie(COOKIE)
+    sessions = UserSessions(load(tmp_path / "aulario.toml", {}, {}), tmp_path)
+    person = sessions.user_for_cookie(COOKIE)
     assert (person.account, person.is_requester) == ("ana@example.edu", True)
+
+    (tmp_path / "web/signed-out").mkdir(parents=True, exist_ok=True)
+    (tmp_path / "web/signed-out/a56145270ce6b3bebd1dd012b73948677dd618d496488bc608a3cb43ce3547dd").touch()
+    assert sessions.user_for_cookie(COOKIE) is None
