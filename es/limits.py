@@ -16,10 +16,9 @@ TAIL_BATCHES_MAX = 64
 """Maximum number of batches that a node may hold before they are durable and committed."""
 
 PIPELINED_BATCHES = 2
-"""Number of batches in flight at once.
+"""Number of batches in flight at which a partly filled batch waits. A full batch does not wait.
 
-Further requests accumulate in the next batch until it is full. A deeper pipeline would produce smaller batches, whose
-cost is mostly fixed overhead.
+A higher number would produce smaller batches, whose cost is mostly fixed overhead.
 """
 
 WAITERS_MAX = 50_000

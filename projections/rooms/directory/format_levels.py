@@ -19,7 +19,10 @@ over capacity.
 """
 
 POSITIONS_LEVEL: Final = 3
-"""Allows readers to ask for the primary's position, and changes to name the position at which they were planned."""
+"""Allows readers to ask for the primary's position, and changes to name the position at which they were planned.
+
+Also allows people's roles, instructors' accounts, personal feeds, `TermRulesSet` version 2 and the answers to imports.
+"""
 
 NEWEST_LEVEL: Final = POSITIONS_LEVEL
 

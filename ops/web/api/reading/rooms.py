@@ -31,7 +31,7 @@ State = Literal["free", "held", "taken", "shared", "closed"]
 class RoomQuery(Input):
     term: Annotated[
         Name | None,
-        Meta(description="By default, the term of the searched date, or else the configured one."),
+        Meta(description="By default, the term of the searched date, or else the current one."),
     ] = None
     building: Name | None = None
     kind: Kind | None = None
