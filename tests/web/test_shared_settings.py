@@ -64,6 +64,20 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
     assert {"Botany", "Zoology"} & set(requesting_programs()) == {"Zoology"}
 
 
+def test_term_use_accepts_an_unlisted_term_only_if_it_exists(site, tmp_path):
+    configured_term = site.cluster.config.term
+    rooms = tmp_path / "rooms.csv"
+    rooms.write_text("Room,Type,Seats\nZ1,classroom,50\n")
+    site.run("term", "open", "summer", "--rooms", rooms, "--yes")
+    config = site.cluster.directory / "with-terms.toml"
+    config.write_text(f'terms = ["{configured_term}"]\n' + config.with_name("aulario.toml").read_text())
+    try:
+        assert "not listed in terms" in aulario("term", "use", "sumer", "--config", config).stderr
+        assert "The current term is summer" in aulario("term", "use", "summer", "--config", config).stdout
+    finally:
+        site.run("term", "use", configured_term)
+
+
 def test_import_asks_its_questions_after_its_faculties_were_added(browse):
     page = browse("/pedir/lista")
     page.upload("#archivo", Upload("lista.csv", b"Facultad;Curso;Horario;Aula\nVeterinaria;Equinos;Lu 8-10;B01-C05\n"))

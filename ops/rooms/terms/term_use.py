@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 import click
 
 from es.errors import LogError
@@ -38,11 +36,18 @@ def use(name: str, principal: Principal, cluster: ClusterOptions) -> None:
     """
     require_valid_name("TERM", name)
     config = cluster.load_configuration()
-    if config.terms is not None and name not in config.terms:
+    if config.terms is not None and name not in config.terms and not _term_exists(cluster, name):
         raise CommandExit(f"{printable_text(name)} is not listed in terms; add it to aulario.toml and restart", REFUSED)
     send_directory_change(config, CurrentTermChosen(name), principal, "choose the term")
     click.echo(f"The current term is {printable_text(name)}.")
     # A mistyped name would otherwise go unnoticed until requests had opened a term with it.
-    with suppress(CommandExit, LogError, OSError):  # this machine may have no log
-        if not query_longest_log(cluster, RequestHistory(), lambda history: name in history.terms, quiet=True):
-            echo(f"note: {printable_text(name)} does not exist yet; the next request will open it", err=True)
+    if _term_exists(cluster, name) is False:
+        echo(f"note: {printable_text(name)} does not exist yet; the next request will open it", err=True)
+
+
+def _term_exists(cluster: ClusterOptions, name: str) -> bool | None:
+    """Return whether the log has the term, or None if this machine has no readable log."""
+    try:
+        return query_longest_log(cluster, RequestHistory(), lambda history: name in history.terms, quiet=True)
+    except (CommandExit, LogError, OSError):
+        return None
