@@ -319,10 +319,10 @@ class Listener:
         sessions with the same descriptor, the later one is open. A disconnect event that has been read may also belong
         to an earlier connection with this descriptor.
         """
+        self._route_by_fd.setdefault(fd, route)
+        self._monitor.read_connection_events()  # an earlier connection's close must not be attributed to this one
         if not self._authenticator.is_enabled:
             return True
-        self._route_by_fd.setdefault(fd, route)
-        self._monitor.read_connection_events()
         current_route = self._route_by_fd.get(fd)
         if current_route is not None and current_route != route and not _is_newer_route(route, current_route):
             return False

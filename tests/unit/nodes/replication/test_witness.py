@@ -86,6 +86,17 @@ def test_only_the_connection_of_the_latest_message_counts_as_closed(witness):
     assert witness.inputs == ["a", "a", "b", "a closed"]
 
 
+def test_close_is_read_before_a_new_connection_that_may_reuse_its_descriptor(witness):
+    dealer = witness.connect("a")
+    events = witness.process._listener._monitor.events
+    witness._loop.unregister(events)
+    witness._loop.register(events, lambda now: None)  # the loop may read the next message first
+    dealer.close()
+    assert events.poll(60_000)
+    witness.connect("b")
+    assert witness.inputs == ["a", "b", "a closed"]
+
+
 def test_connection_that_the_witness_closes_does_not_count(witness):
     dealer = witness.connect("a")
     with closing(sockets.monitor(dealer.context, dealer, zmq.EVENT_DISCONNECTED)) as events:
