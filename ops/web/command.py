@@ -172,8 +172,8 @@ def calendar() -> None:
 def new(room: str | None, building: str | None, program: str | None, directory: Path) -> None:
     """Publish the meetings of ROOM, a building or a program, and print the feed's URL.
 
-    The URL needs no sign-in and is shown only once. The feed covers every open term that has dates and admits
-    faculties, so a subscription continues into the next term.
+    The URL needs no sign-in and is shown only once. The feed covers every open term that has dates and is
+    published, so a subscription continues into the next term.
 
     \b
     Examples:
@@ -212,7 +212,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
         click.echo("The URL works only on this machine, because [web] has no proxy and no certificate.", err=True)
     if not terms:
         remedy = "see `aulario term dates` and `aulario term rules`"
-        echo(f"warning: the feed is empty until an open term has dates and admits faculties; {remedy}", err=True)
+        echo(f"warning: the feed is empty until an open term has dates and is published; {remedy}", err=True)
     warn_if_zone_is_unknown()
 
 
