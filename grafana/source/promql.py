@@ -57,14 +57,22 @@ def events(metric: str, matchers: str = CLUSTER, window: str = "$__interval", wi
     A series that a running process has added within the step counts from zero.
     """
     counter, start_time = f"{metric}{{{matchers}}}", f"process_start_time_seconds{{{CLUSTER}}}"
-    count, started = (f"last_over_time({each}{WINDOW})" for each in (counter, start_time))
-    count_before, started_before = (f"last_over_time({each}[5m] offset {window})" for each in (counter, start_time))
+    started = f"last_over_time({start_time}{WINDOW})"
+    started_before = f"last_over_time({start_time}[5m] offset {window})"
+    count = _count_of_latest_process(counter, start_time, WINDOW)
+    count_before = _count_of_latest_process(counter, start_time, "[5m]", f" offset {window}")
     return (
-        f"({count} - {count_before} or {count}) and on (cluster, instance) {started} == {started_before}"
+        f"({count} - {count_before} >= 0 or {count}) and on (cluster, instance) {started} == {started_before}"
         f" or {count} and on (cluster, instance) {started} > time() - {window_s} - 60"
         f" unless resets({counter}[{window}]) > 0"
         f" or round(increase({counter}[{window}]))"
     )
+
+
+def _count_of_latest_process(counter: str, start_time: str, window: str, offset: str = "") -> str:
+    """Select a counter's last sample, unless its process responds without it: then it is from before a restart."""
+    last = f"last_over_time({counter}{window}{offset})"
+    return f"({last} and {counter}{offset} or {last} unless on (cluster, instance) {start_time}{offset})"
 
 
 def quantile(percent: int, histogram: str, matchers: str, by: str = "cluster", window: str = WINDOW) -> str:

@@ -142,6 +142,24 @@ def test_every_event_is_counted_in_exactly_one_step(check):
     )
 
 
+@pytest.mark.parametrize("first_count", [3, 700])
+def test_series_that_a_restarted_server_adds_again_counts_from_zero(check, first_count):
+    inputs = [
+        series("process_start_time_seconds", "server-a", "_ 1 1 stale 7 7 7 7"),
+        series("aulario_write_seconds_count", "server-a", f"_ 500 500 stale _ _ {first_count}+1x1", operation="book"),
+    ]
+    panel, book = "cluster: Writes at the primary", {"operation": "book"}
+    check(
+        "2s",
+        inputs,
+        [
+            shows(panel, 9, step_s=2),
+            shows(panel, 13, (first_count, book), step_s=2),
+            shows(panel, 15, (1, book), step_s=2),
+        ],
+    )
+
+
 def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
     a, b = ({"instance": f"server-{name}"} for name in "ab")
     inputs = [
