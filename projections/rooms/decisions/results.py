@@ -98,7 +98,8 @@ def denied_result(
 
 
 def rejected_result(transaction_id: str) -> Result:
-    return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the proposal was rejected or withdrawn")
+    # Keep this wording: during an upgrade, another release may answer the retry, which must get the same result.
+    return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the faculty rejected the proposal")
 
 
 def result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: TransactionOutcome) -> Result:
