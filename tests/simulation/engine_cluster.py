@@ -22,7 +22,7 @@ from es.testing.checker import InvariantViolation
 from es.testing.cluster import SimulatedNode
 from es.testing.example_ledger import Ledger
 from es.testing.fault_profile import FaultProfile
-from es.testing.faulty_cluster import READER, FaultyCluster
+from es.testing.faulty_cluster import READER, FaultyCluster, ReadProbeMachine
 from es.testing.ledger_workload import LedgerLoad
 
 NAMES = ("a", "b", "c")
@@ -98,6 +98,8 @@ class EngineCluster(FaultyCluster):
         self.engine = SimulatedEngine()
         self.connections = {name: Connection() for name in NAMES}
         self.engine_back_us = 0
+        # A read of the position appends a batch. Later reads of the state wait for it, which would hide a stale one.
+        self._reads_positions = seed % 2 == 1
         super().__init__(seed, lambda: [Ledger()], load, Timing(), faults, NAMES)
         self._effect_handlers[SendAnswers] = self._check_and_send_answers
         self.engine.log.append(first_batch())
@@ -185,20 +187,21 @@ class EngineCluster(FaultyCluster):
     def _handle_halt(self, node: SimulatedNode, halt: Halt) -> None:
         raise InvariantViolation("halt", f"{node.name}: {halt.code}: {halt.sentence}")
 
-    def _submit(self, node: SimulatedNode, waiter: Any, application: str, command: Any) -> None:
-        """Tag each read with the highest acknowledged seq and the server's applied seq at that moment."""
-        if waiter != READER:
-            super()._submit(node, waiter, application, command)
-            return
+    def _read_state_and_position(self, node: SimulatedNode, waiter: Any) -> None:
+        """Read only one of them, tagged with the highest acknowledged seq and the server's applied seq."""
         assert node.replica is not None
         waiter = READER, self.checker.acknowledged_seq, node.replica.node.fold.seq
-        node.replica.submit(waiter, application, command, self.clock(node.name))
+        if self._reads_positions:
+            node.replica.read_position(waiter, self.clock(node.name))
+        else:
+            node.replica.submit(waiter, ReadProbeMachine.name, None, self.clock(node.name))
 
     def _check_and_send_answers(self, node: SimulatedNode, effect: SendAnswers) -> None:
         assert node.replica is not None
-        reads = [answer.waiter for answer in effect.answers if answer.waiter[0] == READER]
-        for _, acknowledged_seq, read_seq in reads:
+        reads = [answer for answer in effect.answers if answer.waiter[0] == READER]
+        for (_, acknowledged_seq, applied_seq), _, position in reads:
             self.counts["reads"] += 1
+            read_seq = position if self._reads_positions else applied_seq
             if read_seq < acknowledged_seq:
                 raise InvariantViolation(
                     "I6", f"{node.name} read at {read_seq} after {acknowledged_seq} was acknowledged"

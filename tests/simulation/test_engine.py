@@ -35,11 +35,14 @@ def test_servers_restore_batches_that_the_engine_lost(seed: int) -> None:
     assert run_forgetful(seed).load.commands > 0
 
 
-@pytest.mark.prove
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("schedule", "seed", "owner", "name", "replacement"),
     [
         pytest.param(run, 14, ExternalLogPrimary, "submit", PrimaryRole.submit, id="answers of a deposed primary"),
+        pytest.param(
+            run, 5, ExternalLogPrimary, "read_position", PrimaryRole.read_position, id="position of a deposed primary"
+        ),
         pytest.param(
             run, 3, ExternalLogPrimary, "required_members", REQUIRES_ONLY_ITSELF, id="commits without the engine"
         ),
