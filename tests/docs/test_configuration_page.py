@@ -39,7 +39,7 @@ def test_every_example_is_a_valid_configuration(tmp_path: Path) -> None:
 
 
 def test_example_error_matches_the_real_message(tmp_path: Path) -> None:
-    pattern = r"```toml\n(.*?)```.*?With `(\S+ = \d+)` as the last.*?^Error: (.*?)$"
+    pattern = r"```toml\n(.*?)```.*?With `(\S+ = \d+)` instead of the last.*?^Error: (.*?)$"
     ((example, invalid_line, documented_error),) = re.findall(pattern, TEXT, re.DOTALL | re.MULTILINE)
     file = tmp_path / "aulario.toml"
     file.write_text("\n".join([*example.splitlines()[:-1], invalid_line]), encoding="utf-8")
