@@ -205,8 +205,8 @@ def up(
             cluster.ready[CHAT] = _await_chat_status(cluster, directory, web_listen, guests=guests)
         set_display_zone(config.time_zone)
         monitors = _create_event_monitors(cluster, directory)
-        _announce_ready(cluster, directory, output)
         with suppress(KeyboardInterrupt):
+            _announce_ready(cluster, directory, output)
             supervise(cluster, directory, monitors, restart=restart)
 
 

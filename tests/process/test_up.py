@@ -11,6 +11,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -300,6 +301,19 @@ def test_up_exits_when_all_its_processes_have_died(tmp_path: Path) -> None:
         assert process.wait(WITHIN_S) == 3
         assert process.stderr is not None
         assert process.stderr.read().splitlines()[-1] == "Error: every process of the cluster has ended"
+
+
+def test_signal_during_the_ready_line_is_a_normal_stop(tmp_path: Path) -> None:
+    options = ["--dir", str(tmp_path), "--base-port", str(find_free_base_port()), "--faculties", "1", "--no-web"]
+    command = [sys.executable, "-m", "aulario", "up", "-o", "json", *options]
+    # The line does not fit in this pipe, so the command is still printing it when the signal arrives.
+    with subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, pipesize=4096) as process:
+        try:
+            assert select.select([process.stdout], [], [], WITHIN_S)[0], "no ready line in time"
+        finally:
+            process.terminate()
+            process.communicate(timeout=WITHIN_S)
+    assert process.returncode == 0
 
 
 def test_lost_ready_line_does_not_stop_the_cluster(tmp_path: Path) -> None:
