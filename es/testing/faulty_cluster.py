@@ -497,9 +497,9 @@ class FaultyCluster(SimulatedCluster):
     def _read_repeatedly(self, name: str) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0):
             self.call_later(READ_EVERY_US, self._read_repeatedly, name)
-            self.run_on_node(name, self._read_state_and_position, READER)
+            self.run_on_node(name, self._send_probe_reads, READER)
 
-    def _read_state_and_position(self, node: SimulatedNode, waiter: Any) -> None:
+    def _send_probe_reads(self, node: SimulatedNode, waiter: Any) -> None:
         assert node.replica is not None
         self._submit(node, waiter, ReadProbeMachine.name, None)
         node.replica.read_position(waiter, self.clock(node.name))

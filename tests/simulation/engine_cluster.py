@@ -187,8 +187,8 @@ class EngineCluster(FaultyCluster):
     def _handle_halt(self, node: SimulatedNode, halt: Halt) -> None:
         raise InvariantViolation("halt", f"{node.name}: {halt.code}: {halt.sentence}")
 
-    def _read_state_and_position(self, node: SimulatedNode, waiter: Any) -> None:
-        """Read only one of them, tagged with the highest acknowledged seq and the server's applied seq."""
+    def _send_probe_reads(self, node: SimulatedNode, waiter: Any) -> None:
+        """Read the state or the position, tagged with the highest acknowledged seq and the server's applied seq."""
         assert node.replica is not None
         waiter = READER, self.checker.acknowledged_seq, node.replica.node.fold.seq
         if self._reads_positions:
