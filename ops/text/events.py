@@ -116,6 +116,8 @@ def event_in_words(event: LogEvent, history: RequestHistory, translate: Translat
         key = "signed_out" if fields.get("reason") == SIGNED_OUT else event.type
         shown_names = names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], "…"]
         return translate(f"log.what.{key}", count=len(names), names=", ".join(shown_names))
+    if event.type == "ImportStarted" and (sender := history.attribution(event.seq)) and sender.undone_import_id:
+        return translate("log.what.undo_started", term=fields["term"])
     if event.type == "RolesAssigned":
         faculties = {**history.faculties, **history.directory.faculties}
         fields["roles"] = roles_in_words(fields["roles"], faculties, translate)

@@ -57,6 +57,8 @@ def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, 
     confirmations = [event["seq"] for event in writer.events_after(first_seq) if event["type"] == "Confirmed"]
     assert api.rows("undo-import", confirmations[0], "--yes") == preview
     assert timetable(api, writer.term) == before
+    log = aulario("log", "export", "--dir", api.directory, "--since", first_seq, "-o", "table").stdout
+    assert re.findall("An import for|The undo of", log) == ["An import for", "The undo of"]
     seq = writer.last_seq()
     assert api.rows("undo-import", import_id, "--yes") == []
     import_file(RIGHT_LIST)
