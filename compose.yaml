@@ -18,8 +18,20 @@ services:
       args:
         - BASE
     command: ["up", "--restart", "--web-listen", "0.0.0.0", "--metrics-listen", "0.0.0.0"]
-    environment:
-      - AULARIO_TIME_ZONE
+    # Each variable is passed on only if it is set in the shell or in `.env`.
+    environment: &settings
+      AULARIO_TIME_ZONE:
+      AULARIO_TIMING_PROFILE:
+      AULARIO_TIMING_BEACON_MS:
+      AULARIO_TIMING_LEASE_MS:
+      AULARIO_TIMING_STALL_MS:
+      AULARIO_TIMING_SHRINK_MS:
+      AULARIO_TIMING_GRACE_MS:
+      AULARIO_TIMING_HB_INTERVAL_MS:
+      AULARIO_TIMING_HB_LIVENESS:
+      AULARIO_TIMING_ACK_TIMEOUT_MS:
+      AULARIO_TIMING_RETRY_MS:
+      AULARIO_TIMING_ANSWER_MS:
     ports:
       - "${WEB_ADDRESS:-127.0.0.1}:9680:9680"
     volumes:
@@ -40,8 +52,8 @@ services:
     profiles: [tour]
     command: ["tour", "--dir", "/tmp/tour", "--default-ports", "--web-listen", "0.0.0.0", "--metrics-listen", "0.0.0.0"]
     environment:
-      - AULARIO_TIME_ZONE
-      - AULARIO_DIR=/tmp/tour
+      <<: *settings
+      AULARIO_DIR: /tmp/tour
     # The sign-in link is printed only to a terminal.
     tty: true
     # Prometheus scrapes the host `aulario`. The shared port keeps the two services from running at the same time.

@@ -7,14 +7,34 @@ This package also provides the `aulario` command. In a wheel it contains `es`, `
 from typing import TYPE_CHECKING
 
 __all__ = [
-    "Booking", "Client", "Error", "Event", "InvalidArgument", "Log", "LogUnavailable", "Meeting", "Receipt", "Refused",
-    "Result", "Status", "Unavailable", "UnknownOutcome", "connect", "open_log",
+    "Booking", "ChangedValue", "Client", "Error", "Event", "ImportResult", "InvalidArgument", "Log", "LogUnavailable",
+    "Meeting", "MissingSection", "PositionNotInLog", "Receipt", "Refused", "Result", "SectionResult", "Status",
+    "Unavailable", "UnknownOutcome", "connect", "open_log",
 ]  # fmt: skip
 
 if TYPE_CHECKING:
     from aulario._library.client import Client, Log, connect, open_log
-    from aulario._library.errors import Error, InvalidArgument, LogUnavailable, Refused, Unavailable, UnknownOutcome
-    from aulario._library.results import Booking, Event, Meeting, Receipt, Result, Status
+    from aulario._library.errors import (
+        Error,
+        InvalidArgument,
+        LogUnavailable,
+        PositionNotInLog,
+        Refused,
+        Unavailable,
+        UnknownOutcome,
+    )
+    from aulario._library.results import (
+        Booking,
+        ChangedValue,
+        Event,
+        ImportResult,
+        Meeting,
+        MissingSection,
+        Receipt,
+        Result,
+        SectionResult,
+        Status,
+    )
 else:
 
     def __getattr__(name: str) -> object:

@@ -12,8 +12,10 @@ so the same history always produces the same bytes: there are no map keys to ord
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Sequence
 from hashlib import sha256
+from itertools import repeat
 from typing import Any, NamedTuple, TypeAlias
 
 import msgpack
@@ -242,7 +244,7 @@ def _make_batch(
     epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entries: tuple[LogEntry, ...], data: bytes
 ) -> Batch:
     last_seq = first_seq + len(entries) - 1
-    return Batch(epoch, first_seq, prev_hash, ts_us, entries, data, sha256(data).digest(), last_seq)
+    return new_tuple(Batch, (epoch, first_seq, prev_hash, ts_us, entries, data, sha256(data).digest(), last_seq))
 
 
 _SIX_FIELD_ARRAY_HEADER = b"\x96"
@@ -271,7 +273,9 @@ def decode_batch(data: bytes) -> Batch:
         raise RemoteProtocolError(f"a batch of {len(data)} bytes exceeds the size limit")
     try:
         format_version, epoch, first_seq, prev_hash, ts_us, raw_entries = unpack_single_value(data)
-        entries = tuple(map(LogEntry._make, raw_entries))
+        entries = tuple(map(new_tuple, repeat(LogEntry), raw_entries))
+        if not set(map(len, entries)) <= {len(LogEntry._fields)}:
+            raise ValueError("an entry has the wrong number of fields")
     except (ValueError, TypeError) as error:
         raise RemoteProtocolError(f"not a batch: {error}") from None
     if format_version != FORMAT:
@@ -324,35 +328,30 @@ def is_canonical(batch: Batch) -> bool:
 
     Only log verification checks this. `decode_batch` skips it because batches built by a primary are always canonical.
     """
-    if not all(_has_only_plain_data(entry) for entry in batch.entries):
+    if not _has_only_plain_data(batch.entries):
         return False
     encoded_bytes: bytes = _pack((FORMAT, batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries))
     return encoded_bytes == batch.data
 
 
-def _has_only_plain_data(entry: LogEntry) -> bool:
-    """Return whether the entry's fields have the right types and its body has no float, map or extension type."""
-    _, application, type_, version, actor, request_id, body = entry
-    if not (
-        type(application) is str
-        and type(type_) is str
-        and type(version) is int
-        and type(actor) is str
-        and type(request_id) in (str, bytes)
-    ):
-        return False
-    stack = [(body,)]  # an explicit stack, because msgpack allows nesting deep enough to overflow recursion
-    while stack:
-        for value in stack.pop():
-            kind = type(value)
-            if kind is tuple:
-                stack.append(value)
-            elif kind not in _SCALARS:
-                return False
+def _has_only_plain_data(entries: Sequence[LogEntry]) -> bool:
+    """Return whether the entries' fields have the right types and their bodies have no float, map or extension type."""
+    values = []
+    for _, application, type_, version, actor, request_id, body in entries:
+        if not (type(application) is type(type_) is type(actor) is str and type(version) is int):
+            return False
+        if type(request_id) not in _REQUEST_IDS:
+            return False
+        values.append(body)
+    while values:  # level by level, because msgpack allows nesting deep enough to overflow recursion
+        if not _PLAIN_TYPES.issuperset(map(type, values)):
+            return False
+        values = gc.get_referents(*values)  # the items of all tuples, several times faster than a loop
     return True
 
 
 _SCALARS = frozenset((type(None), bool, int, str, bytes))
+_PLAIN_TYPES = _SCALARS | {tuple}
 _are_scalars = _SCALARS.issuperset
 _ARRAYS = (tuple, list)
 _REQUEST_IDS = (str, bytes)

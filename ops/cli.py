@@ -1,6 +1,6 @@
 """The top-level `aulario` command.
 
-Results go to stdout, logs and errors to stderr. Exit statuses are defined in `ops.terminal.exit_codes`.
+Results go to stdout, logs and errors to stderr. Exit statuses are defined in `ops.commands.terminal.exit_codes`.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ from typing import NamedTuple
 
 import click
 
-from ops.terminal.exit_codes import USAGE, CommandExit, run_and_exit
-from ops.terminal.help_text import put_examples_first
-from ops.terminal.lazy_group import LazyGroup
-from ops.terminal.streams import install_safe_streams
+from ops.commands.terminal.exit_codes import run_and_exit
+from ops.commands.terminal.help_text import put_examples_first
+from ops.commands.terminal.lazy_group import LazyGroup
+from ops.commands.terminal.streams import install_safe_streams
+from ops.errors import USAGE, OperationError
 
 
 class _LazyCommand(NamedTuple):
@@ -25,64 +26,83 @@ class _LazyCommand(NamedTuple):
 
 VERBS = {
     "accept-machine": _LazyCommand(
-        "ops.backups.replace_machine:accept_machine", "Allow a replacement machine's keys and revoke the old ones."
+        "ops.commands.backups.replace_machine:accept_machine",
+        "Allow a replacement machine's keys and revoke the old ones.",
     ),
     "allocations": _LazyCommand(
-        "ops.rooms.listings.allocations:allocations", "Show the rooms allocated to each program."
+        "ops.commands.rooms.listings.allocations:allocations", "Show the rooms allocated to each program."
     ),
-    "audit": _LazyCommand("ops.log.audit:audit", "Check the logs for rule violations."),
-    "backup": _LazyCommand("ops.backups.command:backup", "Make a verified backup of a running or stopped cluster."),
-    "change": _LazyCommand("ops.rooms.bookings.change:change", "Change a booking's seats, times, name or details."),
-    "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
-    "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
+    "audit": _LazyCommand("ops.commands.log.audit:audit", "Check the logs for rule violations."),
+    "backup": _LazyCommand(
+        "ops.commands.backups.backup:backup", "Make a verified backup of a running or stopped cluster."
+    ),
+    "change": _LazyCommand(
+        "ops.commands.rooms.bookings.change:change", "Change a booking's seats, times, name or details."
+    ),
+    "chat": _LazyCommand("ops.commands.chat.command:chat", "Send group messages and manage group membership."),
+    "config": _LazyCommand("ops.commands.cluster.configuration:config", "Show or validate a configuration."),
     "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
-    "undo-import": _LazyCommand("ops.rooms.imports.undo_import:undo_import", "Take back what an import changed."),
-    "approve": _LazyCommand("ops.rooms.bookings.answer:approve", "Approve lecturers' pending requests."),
-    "reject": _LazyCommand("ops.rooms.bookings.answer:reject", "Reject pending requests, with a reason."),
+    "undo-import": _LazyCommand(
+        "ops.commands.rooms.imports.undo_import:undo_import", "Take back what an import changed."
+    ),
+    "approve": _LazyCommand("ops.commands.rooms.bookings.answer:approve", "Approve lecturers' pending requests."),
+    "reject": _LazyCommand("ops.commands.rooms.bookings.answer:reject", "Reject pending requests, with a reason."),
     "dismiss": _LazyCommand(
-        "ops.rooms.bookings.dismiss:dismiss", "Remove a denied request from the pending decisions."
+        "ops.commands.rooms.bookings.dismiss:dismiss", "Remove a denied request from the pending decisions."
     ),
     "drill": _LazyCommand("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
-    "engine": _LazyCommand("ops.cluster.jetstream_setup:engine", "Store the log in a NATS JetStream stream."),
-    "explain": _LazyCommand("ops.rooms.bookings.explain:explain", "Explain the result of a request."),
-    "faculty": _LazyCommand("ops.cluster.process_commands:faculty", "Run one faculty."),
-    "import": _LazyCommand("ops.rooms.imports.command:import_file", "Request rooms for every row of a file."),
-    "init": _LazyCommand("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
-    "join": _LazyCommand("ops.cluster.machines.join:join", "Set up this machine from its bundle."),
-    "keys": _LazyCommand("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
-    "log": _LazyCommand("ops.log.command:log", "Read a node's event log."),
-    "mail": _LazyCommand("ops.web.mail.command:mail", "Check the settings for mail."),
-    "metrics": _LazyCommand("ops.cluster.prometheus.gateway_command:metrics", "Serve a cluster's metrics on one port."),
-    "people": _LazyCommand("ops.rooms.people:people", "Give people roles, list them and remove them."),
-    "program": _LazyCommand("ops.rooms.listings.program_list:program", "Show each program's requests and rooms."),
-    "prometheus": _LazyCommand("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
-    "release": _LazyCommand("ops.rooms.bookings.release:release", "Release the rooms of a confirmed transaction."),
+    "engine": _LazyCommand("ops.commands.cluster.engine:engine", "Store the log in a NATS JetStream stream."),
+    "erase": _LazyCommand("ops.commands.cluster.erase:erase", "Carry out a person's erasure on a stopped machine."),
+    "explain": _LazyCommand("ops.commands.rooms.bookings.explain:explain", "Explain the result of a request."),
+    "faculty": _LazyCommand("ops.commands.cluster.process_commands:faculty", "Run one faculty."),
+    "import": _LazyCommand("ops.commands.rooms.imports.command:import_file", "Request rooms for every row of a file."),
+    "init": _LazyCommand(
+        "ops.commands.cluster.configuration:init", "Write a configuration and create the data directories."
+    ),
+    "join": _LazyCommand("ops.commands.machines.join:join", "Set up this machine from its bundle."),
+    "keys": _LazyCommand("ops.commands.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
+    "log": _LazyCommand("ops.commands.log.command:log", "Read a node's event log."),
+    "mail": _LazyCommand("ops.commands.web.mail:mail", "Check the settings for mail."),
+    "metrics": _LazyCommand("ops.commands.cluster.metrics:metrics", "Serve a cluster's metrics on one port."),
+    "people": _LazyCommand("ops.commands.rooms.people:people", "Give people roles, list them and remove them."),
+    "program": _LazyCommand(
+        "ops.commands.rooms.listings.program_list:program", "Show each program's requests and rooms."
+    ),
+    "prometheus": _LazyCommand("ops.commands.cluster.prometheus:prometheus", "Run Prometheus for a cluster."),
+    "release": _LazyCommand(
+        "ops.commands.rooms.bookings.release:release", "Release the rooms of a confirmed transaction."
+    ),
     "replace-machine": _LazyCommand(
-        "ops.backups.replace_machine:replace_machine", "Write a bundle for a machine that replaces a lost server."
+        "ops.commands.backups.replace_machine:replace_machine",
+        "Write a bundle for a machine that replaces a lost server.",
     ),
     "replace-witness": _LazyCommand(
-        "ops.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
+        "ops.commands.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
     ),
     "replay": _LazyCommand(
-        "ops.rooms.listings.replay:replay", "Replay and verify the log; show allocations at any point."
+        "ops.commands.rooms.listings.replay:replay", "Replay and verify the log; show allocations at any point."
     ),
     "report": _LazyCommand("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
-    "request": _LazyCommand("ops.rooms.bookings.request:request", "Request rooms for a program."),
-    "restore": _LazyCommand("ops.backups.restore:restore", "Create a new cluster from a backup."),
+    "request": _LazyCommand("ops.commands.rooms.bookings.request:request", "Request rooms for a program."),
+    "restore": _LazyCommand("ops.commands.backups.restore:restore", "Create a new cluster from a backup."),
     "room": _LazyCommand(
-        "ops.rooms.catalog.room_command_group:room", "List, move and close rooms; validate room files."
+        "ops.commands.rooms.catalog.room_command_group:room", "List, move and close rooms; validate room files."
     ),
-    "server": _LazyCommand("ops.cluster.process_commands:server", "Run one server (primary or backup)."),
+    "server": _LazyCommand("ops.commands.cluster.process_commands:server", "Run one server (primary or backup)."),
     "sim": _LazyCommand("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
-    "status": _LazyCommand("ops.cluster.status:status", "Show the status of every process of a cluster."),
-    "switchover": _LazyCommand("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
-    "term": _LazyCommand("ops.rooms.terms.term_command_group:term", "List, open, choose and close terms."),
-    "today": _LazyCommand("ops.rooms.listings.today:today", "Show what needs a decision, or the free rooms by hour."),
+    "status": _LazyCommand("ops.commands.cluster.status:status", "Show the status of every process of a cluster."),
+    "switchover": _LazyCommand(
+        "ops.commands.cluster.switchover:switchover", "Change the primary without failing a request."
+    ),
+    "term": _LazyCommand("ops.commands.rooms.terms.term_command_group:term", "List, open, choose and close terms."),
+    "today": _LazyCommand(
+        "ops.commands.rooms.listings.today:today", "Show what needs a decision, or the free rooms by hour."
+    ),
     "tour": _LazyCommand("ops.lab.tour.command:tour", "Explore a throwaway cluster with a full term and failovers."),
     "up": _LazyCommand("ops.launch.up:up", "Run a cluster, or this machine's part of one."),
     "upgrade": _LazyCommand("ops.launch.upgrade:upgrade", "Finish an upgrade from an older release."),
-    "web": _LazyCommand("ops.web.command:web", "Serve a cluster's web interface."),
-    "witness": _LazyCommand("ops.cluster.process_commands:witness", "Run the witness."),
+    "web": _LazyCommand("ops.commands.web.command:web", "Serve a cluster's web interface."),
+    "witness": _LazyCommand("ops.commands.cluster.process_commands:witness", "Run the witness."),
 }
 
 SECTIONS = {
@@ -102,7 +122,7 @@ SECTIONS = {
     ),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "join", "config", "keys", "mail", "engine", "server", "witness", "faculty"),
-    "Operate a cluster": ("status", "people", "prometheus", "metrics", "switchover", "upgrade"),
+    "Operate a cluster": ("status", "people", "erase", "prometheus", "metrics", "switchover", "upgrade"),
     "Back up and recover": ("backup", "restore", "replace-machine", "accept-machine", "replace-witness"),
     "Test and measure": ("drill", "sim", "report"),
 }
@@ -160,12 +180,12 @@ put_examples_first(cli)
 
 
 def _check_arguments(arguments: Sequence[str]) -> None:
-    """Raise CommandExit if an argument is not valid UTF-8. Python decodes invalid bytes to lone surrogates."""
+    """Raise OperationError if an argument is not valid UTF-8. Python decodes invalid bytes to lone surrogates."""
     for argument in arguments:
         try:
             argument.encode()
         except UnicodeEncodeError:
-            raise CommandExit(f"an argument is not UTF-8 text: {os.fsencode(argument)!r}", USAGE) from None
+            raise OperationError(f"an argument is not UTF-8 text: {os.fsencode(argument)!r}", USAGE) from None
 
 
 def main(arguments: Sequence[str] | None = None) -> None:

@@ -47,6 +47,13 @@ if "TMPDIR" not in os.environ and MEMORY.is_dir():
 gc.set_threshold(20_000)
 
 
+@pytest.fixture(autouse=True)
+def forget_logged_zone() -> None:
+    """Keep the zone of one test's log from overriding the zone that the next test sets."""
+    if module := sys.modules.get("ops.config.time_zone"):
+        module.set_logged_zone(None)
+
+
 def pytest_sessionstart() -> None:
     # Hypothesis also draws literals from whichever modules are imported, so the test order would change the examples.
     if settings.default.derandomize:

@@ -61,6 +61,7 @@ class MailServer:
         if reply in ("250 OK", DROP):
             message = message_from_bytes(envelope.content.replace(b"\r\n", b"\n"), policy=policy.default)
             message.recipients = envelope.rcpt_tos
+            message.greeting = session.host_name
             message.was_encrypted = server.transport.get_extra_info("ssl_object") is not None
             self.messages.append(message)
             self.on_message()

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import pytest
 
-from ops.cluster.prometheus.command import is_ready, prometheus_url
+from ops.commands.cluster.prometheus import is_ready, prometheus_url
 from tests.observability.queries import GRAFANA, interpolate, numbers, panels
 from tests.process.running_cluster import RunningCluster, cluster, metrics, wait_for
 from tests.unit.ops.command import aulario, json_lines

@@ -1,5 +1,6 @@
 """Internal: the implementation of the names that `aulario` exports.
 
 The commands' code forks, handles signals and sets a time zone, and another distribution may own the name `ops`. So the
-caller's process loads only the standard library, and `worker` runs `reading` and `writing` in a second interpreter.
+caller's process loads none of it. `client` sends each call through a `Channel`: to the HTTP API (`remote`), or to a
+second interpreter (`process`) that runs `worker`, `reading` and `writing`. Both use `ops.services.client_calls`.
 """

@@ -1,32 +1,24 @@
-"""Internal: the classes that a program calls. Each method passes its arguments to the worker, which checks them."""
+"""Internal: the classes that a program calls. Each method passes its arguments to a channel, whose peer checks them."""
 
+import operator
 import os
-import threading
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import closing
+import sys
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
+from functools import partial
 from typing import Any, Self, cast
 from uuid import uuid4
 
 from aulario._library.errors import Error, InvalidArgument, Refused, UnknownOutcome
-from aulario._library.process import WorkerProcess
-from aulario._library.results import Booking, Event, Result
+from aulario._library.pool import ChannelPool
+from aulario._library.results import Booking, Event, ImportResult, Meeting, Receipt, Result
 
 
 class Log:
     """A log to read, from `open_log`. Threads may share it; their calls run one at a time."""
 
-    def __init__(self, path: str | os.PathLike[str], *options: str) -> None:
-        if not isinstance(path, str | os.PathLike):
-            raise InvalidArgument(f"path: expected a path, got {type(path).__name__}")
-        self._worker_arguments = os.path.abspath(os.path.expanduser(path)), *options
-        self._lock, self._is_closed = threading.Lock(), False
-        self._worker = self._start_worker()
-        try:
-            self._call("open", {})
-        except Error:
-            self.close()
-            raise
+    def __init__(self, path: str | os.PathLike[str] | ChannelPool, *options: str) -> None:
+        self._channels = path if isinstance(path, ChannelPool) else _start_worker(path, None, *options)
 
     def bookings(
         self,
@@ -43,16 +35,29 @@ class Log:
             at = at.isoformat(timespec="microseconds")  # a shorter text would mean the end of that second
         return cast(list[Booking], self._call("bookings", locals()))
 
-    def events(self, *, after: int = 0) -> Iterator[Event]:
-        """Yield the events after number `after`, up to the last that is committed when the iteration starts."""
-        with closing(self._start_worker()) as worker:  # its own, so that the loop's body can make other calls
-            while events := worker.call("next_events", {"after": after}):
-                yield from events
+    def meetings(self, id: str, *, faculty: int, at: int | None = None) -> tuple[Meeting, ...]:
+        """Return all meetings of a booking, as they are now or as they were after the event with the number `at`."""
+        return cast(tuple[Meeting, ...], self._call("meetings", locals()))
+
+    def events(
+        self, *, after: int | Event | Receipt = 0, follow: bool = False, types: Iterable[str] | None = None
+    ) -> Iterator[Event]:
+        """Yield the events that follow `after`, or only those of some `types`. Raises PositionNotInLog.
+
+        It ends at the last event that is committed when it starts or, with `follow`, waits for more until `close`.
+        """
+        position = {"after": after.seq, "hash": after.hash} if isinstance(after, Event | Receipt) else {"after": after}
+        if isinstance(seq := position["after"], bool) or not hasattr(seq, "__index__") or operator.index(seq) < 0:
+            raise InvalidArgument("after: expected an event's number, an Event or a Receipt")
+        if isinstance(types, Iterable) and not isinstance(types, str):
+            types = list(types)
+        for event in self._channels.read_events({"hash": "", **position, "follow": bool(follow), "types": types}):
+            if types is None or event.type in types:
+                yield event
 
     def close(self) -> None:
-        with self._lock:
-            self._is_closed = True
-            self._worker.close()
+        """Wait for the current call, and end every `events(follow=True)`. Any thread may call this."""
+        self._channels.close()
 
     def __enter__(self) -> Self:
         return self
@@ -60,22 +65,15 @@ class Log:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _start_worker(self) -> WorkerProcess:
-        if self._is_closed:
-            raise ValueError(f"this {type(self).__name__} is closed")
-        return WorkerProcess(*self._worker_arguments)
-
-    def _call(self, function: str, arguments: Mapping[str, object]) -> object:
-        with self._lock:
-            if not self._worker.is_usable:
-                self._worker = self._start_worker()
-            return self._worker.call(function, {name: value for name, value in arguments.items() if name != "self"})
+    def _call(self, function: str, arguments: Mapping[str, object], *, is_write: bool = False) -> object:
+        values = {name: value for name, value in arguments.items() if name != "self"}
+        return self._channels.call(function, values, is_write=is_write)
 
 
 class Client(Log):
     """A client of a cluster, from `connect`. Every call waits out a failover."""
 
-    def __init__(self, path: str | os.PathLike[str], *options: str) -> None:
+    def __init__(self, path: str | os.PathLike[str] | ChannelPool, *options: str) -> None:
         super().__init__(path, *options)
         self._plans_in_doubt: dict[str, object] = {}
 
@@ -150,6 +148,7 @@ class Client(Log):
         on: date | None = None,
         first: date | None = None,
         last: date | None = None,
+        during: str | None = None,
         reason: str | None = None,
         change_id: str | None = None,
     ) -> Result:
@@ -169,6 +168,22 @@ class Client(Log):
     ) -> Result:
         """Release a booking from now on (RELEASED), or cancel its meetings on some days (CHANGED)."""
         return self._plan_and_send("plan_release", locals())
+
+    def import_sections(
+        self,
+        term: str,
+        rows: Iterable[Mapping[str, object]],
+        *,
+        plan: bool = False,
+        release_missing: bool = False,
+        keep: bool = False,
+        whole_term: bool = False,
+        list_name: str | None = None,
+    ) -> ImportResult:
+        """Import a term's whole list of sections or, with `plan`, only preview the result of each row."""
+        if plan:
+            return cast(ImportResult, self._call("import_sections", locals()))
+        return cast(ImportResult, self._call_with_ids("import_sections", locals(), {}))
 
     def _request(self, function: str, arguments: dict[str, Any]) -> Result:
         # Ids are drawn in this process, so that they are known even if the worker dies.
@@ -198,9 +213,14 @@ class Client(Log):
         return result
 
     def _write(self, function: str, arguments: dict[str, Any], **ids: str) -> Result:
-        remedy = "repeat the call with " + ", ".join(f"{name}={value!r}" for name, value in ids.items())
+        return cast(Result, self._call_with_ids(function, arguments, ids))
+
+    def _call_with_ids(self, function: str, arguments: dict[str, Any], ids: Mapping[str, str]) -> object:
+        """Make a call that changes something. If its outcome is unknown, the error says how to repeat it."""
+        named_ids = ", ".join(f"{name}={value!r}" for name, value in ids.items())
+        remedy = f"repeat the call with {named_ids or 'the same rows'}"
         try:
-            return cast(Result, self._call(function, arguments))
+            return self._call(function, arguments, is_write=True)
         except KeyboardInterrupt as interrupt:
             interrupt.add_note(f"The outcome is unknown; {remedy}")
             raise
@@ -210,16 +230,55 @@ class Client(Log):
             raise UnknownOutcome(f"the outcome is unknown: {error}; {remedy}", **ids) from error
 
 
-def connect(path: str | os.PathLike[str] = "cluster", *, operator: str | None = None) -> Client:
-    """Return a client of the cluster with this directory or configuration file.
+def connect(
+    path: str | os.PathLike[str] | Sequence[str] = "cluster",
+    *,
+    operator: str | None = None,
+    token: str | None = None,
+    timeout: float | None = None,
+    ca: str | os.PathLike[str] | None = None,
+    proxy: str | None = None,
+    allow_http: bool = False,
+) -> Client:
+    """Return a client of the cluster with this directory or configuration file, or with these URLs.
 
-    It uses the key of `operator`, by default `local`. If that default key is not here, it uses each faculty's keys.
+    For a directory, it uses the key of `operator`, by default `local`. If that default key is not here, it uses each
+    faculty's keys. For URLs, it needs a `token`; `ca` is the file of a private certificate authority.
     """
+    _check_timeout(timeout)
+    urls = [path] if isinstance(path, str) and ("://" in path or token is not None) else path
+    if isinstance(urls, list | tuple):
+        from aulario._library.addresses import Addresses  # httpx2 is slow to import
+        from aulario._library.remote import HttpChannel, fetch_time_zone
+
+        if operator is not None:
+            raise InvalidArgument("operator: applies only to a directory; over HTTP, the token has the roles")
+        addresses = Addresses(urls, token, ca, proxy, allow_http)
+        return Client(ChannelPool(partial(HttpChannel, addresses, fetch_time_zone(addresses, timeout)), timeout))
+    for name, value in (("token", token), ("ca", ca), ("proxy", proxy), ("allow_http", allow_http)):
+        if value:
+            raise InvalidArgument(f"{name}: applies only to a URL")
     if operator is not None and not isinstance(operator, str):
         raise InvalidArgument(f"operator: expected a name, got {type(operator).__name__}")
-    return Client(path, "" if operator is None else f"operator:{operator}")
+    return Client(_start_worker(path, timeout, "" if operator is None else f"operator:{operator}"))
 
 
-def open_log(path: str | os.PathLike[str]) -> Log:
+def open_log(path: str | os.PathLike[str], *, timeout: float | None = None) -> Log:
     """Open a backup, a server's data directory or a copy of one. This needs no key and no running cluster."""
-    return Log(path)
+    _check_timeout(timeout)
+    return Log(_start_worker(path, timeout))
+
+
+def _check_timeout(timeout: object) -> None:
+    if timeout is not None and not (isinstance(timeout, int | float) and 0 < timeout < 1e9):
+        raise InvalidArgument("timeout: expected a positive number of seconds")
+
+
+def _start_worker(path: object, timeout: float | None, *options: str) -> ChannelPool:
+    if not isinstance(path, str | os.PathLike):
+        raise InvalidArgument(f"path: expected a path, got {type(path).__name__}")
+    if sys.platform != "linux":
+        raise InvalidArgument("path: a directory needs Linux; connect to the URL of a web interface instead")
+    from aulario._library.process import WorkerProcess
+
+    return ChannelPool(partial(WorkerProcess, os.path.abspath(os.path.expanduser(path)), *options), timeout)

@@ -9,12 +9,16 @@ class InvalidArgument(Error, ValueError):
     """An argument is wrong, and the message names it. Nothing was sent."""
 
 
+class PositionNotInLog(InvalidArgument):
+    """The log lacks the event given as `after`, as after a restore. Rebuild what was derived from its events."""
+
+
 class Unavailable(Error):
-    """The cluster could not be reached, or a key is missing or rejected. This call changed nothing."""
+    """The cluster could not be reached, or a key or token is missing or rejected. This call changed nothing."""
 
 
 class LogUnavailable(Error):
-    """The log on this machine is missing, unreadable or outdated. Nothing was sent."""
+    """The log is missing, unreadable or outdated. Nothing was sent."""
 
 
 class Refused(Error):

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import Any
+from typing import Any, Final
 
 
 class Status(StrEnum):
@@ -31,7 +31,10 @@ class Receipt:
 
 @dataclass(frozen=True, kw_only=True)
 class Result:
-    """The answer to a call about the booking `id`. `code` and `reason` explain a denial. A hold has `expires_at`."""
+    """The answer to a call about the booking `id`. `code` and `reason` explain a denial. A hold has `expires_at`.
+
+    After a change, `over_capacity` lists the rooms that are too small for the booking.
+    """
 
     id: str
     status: Status
@@ -40,6 +43,7 @@ class Result:
     code: str | None = None
     reason: str | None = None
     expires_at: datetime | None = None
+    over_capacity: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,6 +51,7 @@ class Meeting:
     room: str
     start: datetime
     end: datetime
+    accounts: tuple[str, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -82,3 +87,62 @@ class Event:
     type: str
     hash: str
     body: Mapping[str, Any] = field(hash=False)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ChangedValue:
+    """A value in which a row differs from its booking, in words. With `conflict`, the booking keeps its value."""
+
+    field: str
+    before: str
+    after: str
+    conflict: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class SectionResult:
+    """The result of one row of an import. `id` is the row's own key, and `transaction_id` the id of its booking."""
+
+    id: int | str | None
+    status: str
+    transaction_id: str | None
+    rooms: tuple[str, ...]
+    reason: str | None
+    receipt: Receipt
+    notes: tuple[str, ...]
+    change: str
+    changes: tuple[ChangedValue, ...]
+
+
+@dataclass(frozen=True, kw_only=True)
+class MissingSection:
+    """A booking of the list's faculties that matches no row. `imported` is true if the list once had it."""
+
+    faculty_id: int
+    transaction_id: str
+    program: str
+    group: str | None
+    rooms: tuple[str, ...]
+    imported: bool
+    released: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class ImportResult:
+    """`sections` has a result for each row, in order. `counts` counts them by status, and `changes` by change."""
+
+    sections: tuple[SectionResult, ...] = field(repr=False)
+    missing: tuple[MissingSection, ...] = field(repr=False)
+    counts: Mapping[str, int] = field(hash=False)
+    changes: Mapping[str, int] = field(hash=False)
+    import_id: str | None
+    warning: str | None
+
+
+RESULT_TYPES: Final[Mapping[str, Any]] = {
+    **dict.fromkeys(("book", "hold", "confirm", "reject", "send_change"), Result),
+    "bookings": list[Booking],
+    "meetings": tuple[Meeting, ...],
+    "import_sections": ImportResult,
+}
+"""The type to which the fields that a function of the worker or the API returns are converted."""

@@ -29,10 +29,13 @@ class OldPaths:
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         moved = _load_relocation_table(name, "MOVED") if name.partition(".")[0] in PACKAGES else {}
-        package, _, short_name = name.rpartition(".")
-        moved_to = moved.get(name) or (f"{moved[package]}.{short_name}" if package in moved else None)
-        if moved_to is None:
+        listed = name  # the module itself, or else the closest package that moved
+        while listed and listed not in moved:
+            listed = listed.rpartition(".")[0]
+        if not listed:
             return None
+        moved_to = moved[listed] + name.removeprefix(listed)
+        moved_to = moved.get(moved_to, moved_to)  # it may have left its package's new location since
         new_spec = PathFinder.find_spec(moved_to, import_module(moved_to.rpartition(".")[0]).__path__)
         if new_spec is None:
             return None

@@ -6,13 +6,13 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
-from es.codec import Batch
+from es.codec import Batch, new_tuple
 from es.log.base import EMPTY, LogHead, LogWrite
 
 
 def head_of(batch: Batch) -> LogHead:
     """Return the `LogHead` (last sequence number, epoch, hash and time) of a log that ends with `batch`."""
-    return LogHead(batch.last_seq, batch.epoch, batch.hash, batch.ts_us)
+    return new_tuple(LogHead, (batch.last_seq, batch.epoch, batch.hash, batch.ts_us))
 
 
 def find_link_error(head: LogHead, batch: Batch) -> str | None:

@@ -26,7 +26,7 @@ import mmap
 import os
 import struct
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from errno import EACCES, EPERM
 from hashlib import sha256
@@ -173,6 +173,10 @@ class LmdbLog(EventLog):
 
     def record(self, name: str) -> bytes | None:
         return self._current_state().records.get(name)
+
+    def records(self) -> Mapping[str, bytes]:
+        """Return all named records."""
+        return self._current_state().records
 
     def write(self, write: LogWrite) -> LogHead:
         assert self._directory_lock is not None, "cannot write to a log that was opened read-only"
@@ -458,6 +462,19 @@ def find_structural_damage(path: Path) -> Sequence[str]:
     except lmdb.verify.VerifyError as error:
         return [str(error)]
     return problems
+
+
+def move_log(source: Path, target: Path) -> None:
+    """Atomically and durably replace the log in `target` with the closed one in `source`. Raise `OSError`.
+
+    The caller must hold the lock of `target`.
+    """
+    # Both files describe the old log. A reader that still has it open keeps the old reader table.
+    for name in (LAST_WRITE_FILE, _LOCK_FILE):
+        (target / name).unlink(missing_ok=True)
+    flush_directory(target)
+    os.rename(source / DATA_FILE, target / DATA_FILE)
+    flush_directory(target)
 
 
 def _create_empty_log(path: Path, identity: NodeIdentity) -> None:

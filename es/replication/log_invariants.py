@@ -43,7 +43,8 @@ class LogInvariantChecker:
             yield BrokenRule(batch.first_seq, "chain", link_error)
         is_epoch_start = batch.epoch != self._head.epoch
         for entry in batch.entries:
-            yield from _check_entry(batch, entry, is_epoch_start=is_epoch_start and entry.offset == 0)
+            if is_epoch_start or entry.application == events.APPLICATION:
+                yield from _check_entry(batch, entry, is_epoch_start=is_epoch_start and entry.offset == 0)
         self._head = head_of(batch)
 
 

@@ -111,7 +111,8 @@ class PrimaryRole:
         self.peers: dict[Member, PeerProgress] = {}
         self._highest_acked_seq: dict[Member, int] = {}
         self._replaced_members: set[Member] = set()
-        self._departed_members: set[Member] = set()
+        self._departed_members: dict[Member, int] = {}
+        """The backups that have stopped (R12), each with the stamp of the last beacon before that became known."""
         self.leaves = False
         self.heir: str | None = None
         self._handover_stamp: int | None = None
@@ -428,6 +429,9 @@ class PrimaryRole:
             return
         self._record_ack(ack.member, peer, ack.durable_seq, ack.hash)
         peer.beacon_us = max(peer.beacon_us, ack.sent_us)
+        # Only a later beacon shows that a departed backup is running. Earlier acknowledgements may have been queued.
+        if ack.sent_us > self._departed_members.get(ack.member, NUMBER_END):
+            del self._departed_members[ack.member]
         peer.applied_seq = max(peer.applied_seq, ack.applied_seq)
         self._consider_successor(ack)
         self._start_join_if_ready(ack.member, now.boot_us)
@@ -512,8 +516,18 @@ class PrimaryRole:
 
         Commits keep waiting for that backup until the witness confirms its removal.
         """
-        self._departed_members.add(member)
+        self._mark_departed(member)
         self._request_in_sync_change(now_us)
+
+    def on_peer_gone(self, peer: str) -> None:
+        """Treat the exit of server `peer` like its notice of a shutdown (R12). The next `tick` asks the witness."""
+        for member in self.required_members:
+            if member.node == peer:
+                self._mark_departed(member)
+
+    def _mark_departed(self, member: Member) -> None:
+        self._departed_members[member] = self._beacons.stamp
+        self._swap_sent_us = LONG_AGO_US  # the next request is no repetition, so it need not wait
 
     # -- the in-sync set (R3, R4)
 
@@ -543,7 +557,7 @@ class PrimaryRole:
     def _request_in_sync_change(self, now_us: int) -> None:
         """Ask the witness to remove slow backups from the in-sync set (R3), or add one that has caught up (R4).
 
-        A backup that has shut down or had its disk replaced is removed without waiting for the `shrink` timeout. The
+        A backup that has stopped or had its disk replaced is removed without waiting for the `shrink` timeout. The
         request or its reply may be lost, so it is repeated until this node learns of a newer epoch.
         """
         node = self.node
@@ -557,7 +571,7 @@ class PrimaryRole:
             self._request_swap(self.required_members, now_us)
 
     def _find_late_members(self, now_us: int) -> set[Member]:
-        departed_members = self._replaced_members | self._departed_members
+        departed_members = self._replaced_members | self._departed_members.keys()
         backups = self.required_members - {self.node.me}
         return {member for member in backups if member in departed_members or self._is_ack_overdue(member, now_us)}
 
@@ -608,7 +622,12 @@ class PrimaryRole:
         assert node.register is not None and self.open_batch is None
         # Acknowledgements count only in the epoch in which they were given (R1, R7).
         self.peers = {}
-        self._replaced_members, self._departed_members = set(), set()
+        self._replaced_members = set()
+        # A backup may have stopped while the swap for this epoch was under way, and must still be removed (R12).
+        for member in self._departed_members.keys() - set(node.register.in_sync):
+            del self._departed_members[member]
+        if self._departed_members:
+            self._swap_sent_us = LONG_AGO_US
         self.heir = self._handover_stamp = None
         self.pending = None
         self._timeouts_start_us = now.boot_us

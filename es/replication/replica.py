@@ -63,7 +63,10 @@ SECOND_REGISTER: Final = (
 )
 
 WITNESS_SILENT: Final = "the witness is unreachable, so no server can become primary; restart the witness"
-COPY_MISSING: Final = "requests cannot commit: server {nodes} and the witness are unreachable; restart either of them"
+COPY_MISSING: Final = (
+    "requests cannot commit: neither server {nodes} nor the witness responds; "
+    "check the witness and its disk, and start any process that is down"
+)
 
 
 class PromotionAttempt(NamedTuple):
@@ -290,11 +293,14 @@ class Replica:
         return self._take_effects()
 
     def on_peer_gone(self, peer: str, now: ClockReading, closed_us: int | None = None) -> list[Effect]:
-        """Start a takeover without waiting for `grace`, if server `peer` is the primary (R5).
+        """Continue without server `peer` at once: take over if it is the primary (R5), or remove it as a backup (R12).
 
         Call this when its beacon connection closed (at `closed_us`, by default now) and it has refused a new one. Pass
-        the queued beacons to `step` first. A false signal can cause a needless failover, but no wrong answer.
+        the queued beacons to `step` first. A false signal can cause a needless new epoch, but no wrong answer.
         """
+        if self.leading is not None:
+            self.leading.on_peer_gone(peer)
+            return self.tick(now)
         backup_role = self.following
         if backup_role is None or backup_role.primary != peer or backup_role.disconnected_us is not None:
             return []
@@ -529,6 +535,8 @@ class Replica:
         if now.boot_us >= self._handover_deadline_us or node.register.in_sync == (node.me,):
             primary_role.cancel_handover()
             self._leave_deadline_us = self._leave_announced_epoch = None
+        elif self._heartbeats.unanswered_count:
+            return  # a heartbeat's reply would be mistaken for the reply to the notice, which tests the witness's disk
         elif primary_role.heir is not None and self._leave_announced_epoch != node.epoch:
             self._leave_announced_epoch = node.epoch
             node.send_to_witness(Leaving(node.cluster_id, node.epoch, node.me))
@@ -636,6 +644,7 @@ class Replica:
         # A handover waits for a reply from the witness, without which the successor could not take over (R11).
         if self.leading is not None and self.leading.heir is not None and self._leave_announced_epoch == node.epoch:
             self._step_down(self.leading.heir, now)
+        self._continue_handover(now)
         if is_first:  # a restarted primary has waited only for this reply, and need not wait for the next tick
             self._try_promotion(now)
 

@@ -5,7 +5,8 @@ The register holds the epoch, the primary and the in-sync members. The witness s
     witness = Witness(stored_register, timing, now_us, names)
     for effect in witness.step(message, now_us): ...
 
-The shell must make a `SaveRegister` durable before it carries out later effects, and must end the process on `Halt`.
+The shell must make a `SaveRegister` durable before it carries out later effects, and then call `on_saved`. If the write
+fails, it must discard those effects and call `on_save_failed`, or end the process. It must end the process on `Halt`.
 """
 
 from __future__ import annotations
@@ -13,9 +14,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass
-from typing import Literal, TypeAlias, get_args
+from typing import Final, Literal, TypeAlias, get_args
 
 from es.replication.bootstrap import Bootstrap
+from es.replication.clock_reading import LONG_AGO_US
 from es.replication.effects import Halt
 from es.replication.messages import (
     CompareAndSwap,
@@ -57,6 +59,9 @@ WitnessWhy: TypeAlias = Literal[
 ]
 WITNESS_WHYS: tuple[WitnessWhy, ...] = get_args(WitnessWhy)
 """All reasons for which the witness rejects or ignores a message. They are used as metric labels."""
+
+RECENT_SAVE_US: Final = 5_000
+"""How long a write counts as evidence of a working disk, so that the pre-votes that queued behind it need no other."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -103,10 +108,13 @@ class Witness:
         self._disconnected_nodes: set[str] = set()
         self.ignored: Counter[str] = Counter()
         self.changes = 0
+        self._saved_us = LONG_AGO_US
+        self._state_before_step = register, self.changes
 
     def step(self, message: Message, now_us: int) -> list[WitnessEffect]:
         """Handle a server's message and return the effects. Replies include the current membership record."""
         register = self.register
+        self._state_before_step = register, self.changes
         if register is None and self.rebuild is not None:
             return self._step_while_rebuilding(self.rebuild, message, now_us)
         if register is None:
@@ -125,8 +133,17 @@ class Witness:
             effects += self._compare_and_swap(message, register, now_us)
         elif isinstance(message, Leaving) and message.epoch == register.epoch and message.member in self.heard_us:
             self.heard_us[message.member] = now_us - self.timing.grace_us  # silent until its next message (R11)
+            effects += self._test_disk(register, now_us)  # the primary steps down when it receives the reply
         assert self.register is not None
         return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
+
+    def on_saved(self, now_us: int) -> None:
+        """Record that the last step's `SaveRegister` has become durable."""
+        self._saved_us = now_us
+
+    def on_save_failed(self) -> None:
+        """Undo the last step's change of the register. No server has learned of it, as if its request had been lost."""
+        self.register, self.changes = self._state_before_step
 
     def on_connection_closed(self, node: str) -> None:
         """Treat server `node` as silent until its next message, because it closed its connection (R5).
@@ -199,7 +216,15 @@ class Witness:
             return self._ignore("prevote of the primary")
         if self._is_alive(register.primary, now_us):
             return self._ignore("prevote while the primary lives")
-        return [SendReply(prevote.member.node, Granted(register.cluster_id, register.epoch, prevote.member))]
+        grant = Granted(register.cluster_id, register.epoch, prevote.member)
+        return [*self._test_disk(register, now_us), SendReply(prevote.member.node, grant)]
+
+    def _test_disk(self, register: Register, now_us: int) -> list[WitnessEffect]:
+        """Return the write that must succeed before a reply invites a takeover (R5, R11).
+
+        A takeover cannot be withdrawn, so one that the witness cannot record would stop two healthy servers.
+        """
+        return [] if now_us - self._saved_us < RECENT_SAVE_US else [SaveRegister(register)]
 
     def _is_alive(self, primary: Member, now_us: int) -> bool:
         """Return whether the primary is connected, and has been heard from within the failover timeout.

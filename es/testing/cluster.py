@@ -174,6 +174,7 @@ class SimulatedCluster(SimulatedWorld):
         in_sync = sorted_members(*(node.member for node in self.nodes.values()))
         self.register = Register(CLUSTER_ID, 1, self.nodes[servers[0]].member, in_sync, 1)
         self._pending_register_write: PendingRegisterWrite | None = None
+        self._witness_disk_free_us = 0
         self._witness_random = random.Random(f"witness {seed}")
         self.witness: Witness | None = Witness(self.register, timing, self.clock(WITNESS).boot_us, self.nodes)
         for node in self.nodes.values():
@@ -268,7 +269,7 @@ class SimulatedCluster(SimulatedWorld):
     def _start_register_write(
         self, register: Register, remaining_effects: Sequence[WitnessEffect]
     ) -> PendingRegisterWrite:
-        delay_us = self._random_write_us(self._witness_random)
+        delay_us = max(0, self._witness_disk_free_us - self.now_us) + self._random_write_us(self._witness_random)
         self._pending_register_write = pending_write = PendingRegisterWrite(register, self.now_us + delay_us)
         self.call_later(delay_us, self._on_register_saved, pending_write, remaining_effects)
         return pending_write
@@ -277,8 +278,14 @@ class SimulatedCluster(SimulatedWorld):
         """Complete the witness's write and carry out the effects that were waiting for it."""
         if self._pending_register_write is pending_write:
             self._pending_register_write = None
-            self._store_register(pending_write.register)
+            assert self.witness is not None
+            self.witness.on_saved(self.clock(WITNESS).boot_us)
+            self._finish_register_write(pending_write.register)
             self._apply_witness_effects(effects)
+
+    def _finish_register_write(self, register: Register) -> None:
+        if register is not self.register:  # otherwise the witness has only tested its disk (R5)
+            self._store_register(register)
 
     def _store_register(self, register: Register) -> None:
         self.register = register

@@ -83,6 +83,20 @@ DIRECTED: dict[str, str] = {
 > release Batches
 > run 1000
 """,
+    "hash not checked": """
+# A former primary's log is as long as its successor's, but ends with other events (R2).
+> run 1000
+> hold Frame a -> b
+> credit p 1 at a
+> credit q 1 at a
+> run 20
+> crash a
+> drop Frame
+> run 700
+> hold Mismatch b -> a
+> restart a
+> run 200
+""",
     "cut batch read from the log": """
 # A rejoining node ignores truncated batches that are still on its disk, and late replies about them (R8).
 > run 1000
@@ -419,6 +433,8 @@ DIRECTED: dict[str, str] = {
 > run 1000
 > hold Registered w -> a
 > run 120
+> pass Registered
+> run 110
 > hold Leaving a -> w
 > hold Leaving a -> b
 > leave a

@@ -307,9 +307,14 @@ class FaultInjector:
     # -- deposed primaries
 
     def _signal_primary_gone(self) -> int | None:
-        """Signal the end of the primary's process, even if it runs. Sometimes, only readers still reach it then."""
+        """Signal the end of the primary's process, even if it runs. Sometimes, only readers still reach it then.
+
+        The primary may also believe that its backup has ended (R12).
+        """
         cluster = self.cluster
         name = cluster.register.primary.node
+        if self._fault_random.random() < 0.2:
+            cluster.signal_gone(PEER[name], name)
         for observer in (WITNESS, PEER[name]):
             if self._fault_random.random() < 0.9:
                 cluster.signal_gone(name, observer)
@@ -400,7 +405,11 @@ class FaultInjector:
     # -- disks
 
     def _inject_write_error(self) -> int | None:
-        """Fail one write, or all writes for a while (a full disk). The process exits and is restarted repeatedly."""
+        """Fail one write, or all writes for a while (a full disk). A server exits and is restarted repeatedly."""
+        if self._fault_random.random() < 0.25:
+            duration_us = self._random_downtime_us()
+            self.cluster.fail_witness_disk(duration_us)
+            return duration_us
         name = self._pick_node()
         if self.cluster.nodes[name].replica is None:
             return None

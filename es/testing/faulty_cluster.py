@@ -14,7 +14,7 @@ from es.log.base import LogWrite
 from es.machine import Decision, Event, Machine, ReadResult, UnknownEvent
 from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
-from es.replication.effects import WITNESS, ClientAnswer, SendAnswers
+from es.replication.effects import WITNESS, ClientAnswer, RoleChanged, SendAnswers
 from es.replication.messages import (
     Beacon,
     CompareAndSwap,
@@ -26,6 +26,7 @@ from es.replication.messages import (
     Registered,
 )
 from es.replication.metadata_keys import REGISTER
+from es.replication.role_transitions import Role
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
 from es.testing.cluster import CLUSTER_ID, PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
@@ -131,6 +132,7 @@ class FaultyCluster(SimulatedCluster):
         self._resuming_loop_by_node: dict[str, FrozenLoopIteration] = {}
         self._witness_crash_downtime_us: int | None = None
         self._witness_resumes_us = 0
+        self._witness_disk_fails_until_us = 0
         self.is_witness_empty = False
         """Whether the witness's disk has no register. `register` is then the last one on its previous disk."""
         self._nodes_kept_down: set[str] = set()
@@ -399,7 +401,7 @@ class FaultyCluster(SimulatedCluster):
     def crash_witness(self, down_us: int) -> None:
         """Crash the witness and restart it after `down_us`. A write in progress may or may not survive."""
         if self._pending_register_write is not None and self._witness_random.randint(0, 1):
-            self._store_register(self._pending_register_write.register)
+            self._finish_register_write(self._pending_register_write.register)
         self.witness, self._pending_register_write = None, None
         self.add_trace_line("w crashed")
         self.call_later(down_us, self.restart_witness)
@@ -424,6 +426,24 @@ class FaultyCluster(SimulatedCluster):
         if self._pending_register_write is pending_write and self._witness_crash_downtime_us is not None:
             down_us, self._witness_crash_downtime_us = self._witness_crash_downtime_us, None
             self.crash_witness(down_us)
+
+    def fail_witness_disk(self, duration_us: int) -> None:
+        """Make the witness's writes fail for `duration_us`, as on a read-only disk."""
+        self._witness_disk_fails_until_us = self.now_us + duration_us
+        self.add_trace_line(f"w's disk fails for {duration_us // 1000} ms")
+
+    def stall_witness_disk(self, duration_us: int) -> None:
+        """Make the witness's disk hang, so that no new write completes for `duration_us`."""
+        self._witness_disk_free_us = self.now_us + duration_us
+        self.add_trace_line(f"w's disk hangs for {duration_us // 1000} ms")
+
+    def _on_register_saved(self, pending_write: PendingRegisterWrite, effects: Sequence[WitnessEffect]) -> None:
+        if self._pending_register_write is pending_write and self.now_us < self._witness_disk_fails_until_us:
+            assert self.witness is not None
+            self._pending_register_write = None
+            self.witness.on_save_failed()
+        else:
+            super()._on_register_saved(pending_write, effects)
 
     def restart_witness(self) -> None:
         """Resume the witness if it is paused, and restart it from its disk if it is down."""
@@ -484,7 +504,8 @@ class FaultyCluster(SimulatedCluster):
 
     def is_saving_swap_of(self, name: str) -> bool:
         """Return whether the witness has accepted a node's compare-and-swap but not yet made it durable."""
-        return self._pending_register_write is not None and self._pending_register_write.register.primary.node == name
+        write = self._pending_register_write
+        return write is not None and write.register is not self.register and write.register.primary.node == name
 
     # -- a server that only readers reach
 
@@ -497,7 +518,17 @@ class FaultyCluster(SimulatedCluster):
     def _read_repeatedly(self, name: str) -> None:
         if self.now_us < self._read_only_until_us.get(name, 0):
             self.call_later(READ_EVERY_US, self._read_repeatedly, name)
-            self.run_on_node(name, self._send_probe_reads, READER)
+            self.probe_reads(name)
+
+    def probe_reads(self, name: str) -> None:
+        """Read a server's state and position once. Only the checker sees the answers."""
+        self.run_on_node(name, self._send_probe_reads, READER)
+
+    def _handle_role_change(self, node: SimulatedNode, change: RoleChanged) -> None:
+        super()._handle_role_change(node, change)
+        # Clients seldom find a new primary before its first commit, when its commit point may still be outdated (R7).
+        if change.after is Role.OPENING and self.faults is not CALM:
+            self.call_later(0, self.probe_reads, node.name)
 
     def _send_probe_reads(self, node: SimulatedNode, waiter: Any) -> None:
         assert node.replica is not None
@@ -526,6 +557,7 @@ class FaultyCluster(SimulatedCluster):
         self._nodes_kept_down.clear()
         self._read_only_until_us.clear()
         self._witness_crash_downtime_us = None
+        self._witness_disk_fails_until_us = 0
         has_history = any(node.log.record(REGISTER) for node in self.nodes.values())
         if self.is_witness_empty and has_history and not self.is_replacing_witness:
             # An empty witness would wait for ever, so it gets its previous disk back.

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import random
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from es.machine import Machine
+from es.replication.effects import WITNESS
 from es.replication.timing import IDLE_AFTER_US, Timing
-from es.testing.cluster import Workload
+from es.testing.cluster import PEER, Workload
 from es.testing.fault_coverage import CoverageCluster, FaultCoverage
 from es.testing.fault_injector import CALMING_US, GONE, FaultInjector
 from es.testing.fault_profile import FaultProfile
@@ -80,6 +82,7 @@ def run(
     _check_logs(cluster)
     load.check(cluster)
     _disturb_idle_cluster(cluster, injector)
+    _suspect_primary_without_witness_disk(cluster)
     coverage = FaultCoverage(cluster.transitions, injector.faults, injector.pairs)
     fault_count = injector.faults.total() - injector.faults[GONE]
     return ScheduleResult(seed, commands, fault_count, cluster.counts, coverage)
@@ -100,6 +103,28 @@ def _disturb_idle_cluster(cluster: FaultyCluster, injector: FaultInjector) -> No
     cluster.run_for(fault_us + cluster.timing.lease_us)
     cluster.run_until(cluster.is_settled, HEALING_US, "recovery from a fault of the idle cluster")
     _check_logs(cluster)
+
+
+def _suspect_primary_without_witness_disk(cluster: FaultyCluster) -> None:
+    """Break the witness's disk, then provoke a takeover. The servers must recover before the disk does (R5, R11)."""
+    rng, grace_us = random.Random(f"witness disk {cluster.seed}"), cluster.timing.grace_us
+    cluster.run_for(grace_us)  # the last fault may have started a takeover
+    cluster.run_until(cluster.is_settled, HEALING_US, "a settled cluster")
+    (name,) = cluster.serving_primaries()
+    rng.choice((cluster.fail_witness_disk, cluster.stall_witness_disk))(4 * grace_us)
+    match rng.choice(("pause", "gone", "switchover")):
+        case "pause":
+            cluster.pause(name, rng.randint(grace_us, 2 * grace_us))
+        case "gone":
+            cluster.signal_gone(name, WITNESS)
+            cluster.signal_gone(name, PEER[name])
+        case "switchover":
+            cluster.start_switchover(name)
+    cluster.run_for(2 * grace_us)
+    # Like a commit, a read needs the backup's acknowledgement.
+    answer_count = cluster.counts["answers"]
+    cluster.allow_only_readers(name, grace_us)
+    cluster.run_until(lambda: cluster.counts["answers"] > answer_count, grace_us, "a read without the witness's disk")
 
 
 def _heal(cluster: FaultyCluster) -> None:

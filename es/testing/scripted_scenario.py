@@ -2,6 +2,7 @@
 
     > application rooms     select the application (default: ledger); must come first
     > credit x 5 at a       send a ledger credit to node a; `total at a` reads the total
+    > probe a               read a's state and position; the answers are checked, but not traced
     > run 500               advance 500 ms; no trace lines means that nothing notable happened
     > crash a               lose all in-flight writes; append `keep N` to keep the first N
     > restart a             also accepts `w`, the witness
@@ -15,8 +16,8 @@
     > route a w1            a reaches the first witness that was replaced while it ran; `route a w`: the newest
     > pause a 800           SIGSTOP for 800 ms; also accepts `w`
     > freeze a 800 requests  SIGSTOP after the loop has read the clock, before it drains these sources
-    > stall a 800           the next write takes 800 ms
-    > fail a                the next write fails; `fail a 800` fails all writes for 800 ms
+    > stall a 800           the next write takes 800 ms; also accepts `w`
+    > fail a                the next write fails; `fail a 800` fails all writes for 800 ms, and also accepts `w`
     > lie a 800             the disk reports cached writes as durable for 800 ms; a crash loses them
     > damage a              flip a bit on the disk; once the node refuses it, `rebuild a` resyncs from the peer
     > cut a b               cut both directions; `cut a -> b` cuts one; `mend` restores all links
@@ -310,6 +311,8 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.run_for(int(ms) * 1_000)
         case [*command_words, "at", node] if cluster.client.send_command(command_words, node):
             pass
+        case ["probe", node]:
+            cluster.probe_reads(node)
         case ["await", node, ms]:
             cluster.run_until(lambda: node in cluster.serving_primaries(), int(ms) * 1_000, f"{node} serves")
         case ["log", node, type_]:
@@ -372,6 +375,10 @@ def _run_disk_command(cluster: ScriptedCluster, words: list[str]) -> bool:
             cluster.wipe_witness()
         case ["wipe", node]:
             cluster.wipe(node)
+        case ["stall", "w", ms]:
+            cluster.stall_witness_disk(int(ms) * 1_000)
+        case ["fail", "w", ms]:
+            cluster.fail_witness_disk(int(ms) * 1_000)
         case ["stall", node, ms]:
             cluster.stall_disk(node, int(ms) * 1_000)
         case ["fail", node]:

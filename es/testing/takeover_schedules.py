@@ -45,6 +45,42 @@ TAKEOVER_SCHEDULES: dict[str, str] = {
     # A delayed batch matches the restarted backup's log, but only a beacon shows how much has committed.
     "early takeover without a beacon": _BACKUP_LOSES_A_COMMIT + "> hold Beacon a -> b" + _FALSE_SIGNAL_THEN_DETECTION,
     "early takeover without the commits": _BACKUP_LOSES_A_COMMIT + _FALSE_SIGNAL_THEN_DETECTION,
+    # The successor has stored the credit, but has not learned that it committed.
+    "position before the first batch": """
+> run 1010
+> credit x 5 at a
+> run 20
+> crash a
+> gone a w b
+> hold Registered w -> b
+> run 30
+> stall b 50
+> release Registered
+> run 5
+> probe b
+> run 100
+""",
+    # Each server believes that the other has exited, and the backup reaches the witness first.
+    "read without a departed backup": """
+> run 1010
+> cut a b
+> cut a w
+> gone b a
+> gone a w b
+> run 30
+> credit x 5 at b
+> run 20
+> total at a
+> run 20
+""",
+    # The primary must keep its role, because the witness could record neither a successor nor its return.
+    "takeover invited without a write": """
+> run 1000
+> fail w 5000
+> leave a
+> run 1000
+> await a 0
+""",
     # In the others, one signal is cancelled before the second arrives, so the primary keeps its role.
     "gone despite a beacon": """
 > run 1000

@@ -124,7 +124,7 @@ groups:
 
       - alert: NoFaculty
         expr: |
-          sum by (cluster) (up{job="aulario-faculty"}) == 0
+          sum by (cluster) (cluster_instance:faculty_up:seen) == 0
         for: 15s
         labels:
           severity: critical
@@ -135,7 +135,7 @@ groups:
 
       - alert: FacultyMissing
         expr: |
-          up{job="aulario-faculty"} == 0 and on (cluster) sum by (cluster) (up{job="aulario-faculty"}) > 0
+          cluster_instance:faculty_up:seen == 0 and on (cluster) cluster_instance:faculty_up:seen == 1
         for: 30s
         labels:
           severity: warning

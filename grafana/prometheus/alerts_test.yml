@@ -404,6 +404,36 @@ tests:
       - alertname: NoFaculty
         eval_time: 4m
         exp_alerts: []
+  - name: "NoFaculty and FacultyMissing: faculties that were never started"
+    interval: 15s
+    input_series:
+      - series: 'up{cluster="c", instance="faculty-1", job="aulario-faculty"}'
+        values: "0+0x7 1+0x8"
+      - series: 'up{cluster="c", instance="faculty-2", job="aulario-faculty"}'
+        values: "0+0x16"
+    alert_rule_test:
+      - alertname: NoFaculty
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: FacultyMissing
+        eval_time: 4m
+        exp_alerts: []
+  - name: "NoFaculty: the faculty does not return after an outage of Prometheus"
+    interval: 1m
+    input_series:
+      - series: 'up{cluster="c", instance="faculty-1", job="aulario-faculty"}'
+        values: "1 1 1 _x20 0+0x4"
+    alert_rule_test:
+      - alertname: NoFaculty
+        eval_time: 26m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Programs cannot request rooms until their faculty runs again."
+              runbook_url: "docs/operate/troubleshooting.md#nofaculty"
+              summary: "No faculty of cluster c responds"
   - name: "EngineMissing: a server without it"
     interval: 5s
     input_series:

@@ -91,6 +91,13 @@ groups:
           max by (cluster, instance) (chat_messages)
           or cluster_instance:chat_messages:last and on (cluster, instance) up
 
+      # Each faculty: 1 if it responds, and 0 if it no longer does. One that has never responded is absent, because
+      # commands and web interfaces work without it.
+      - record: cluster_instance:faculty_up:seen
+        expr: |
+          up{job="aulario-faculty"} == 1
+          or up{job="aulario-faculty"} and (cluster_instance:faculty_up:seen or cluster_instance:faculty_up:seen15d)
+
       # Each web interface: 1 if it is ready, 0 if not, and -1 if it no longer responds. One that has never responded
       # is absent, because a cluster need not run any.
       - record: cluster_instance:aulario_web_ready:seen
@@ -169,3 +176,12 @@ groups:
           max by (cluster, term, kind, state) (
             aulario_rooms and on (cluster, instance) topk by (cluster) (1, cluster_instance:rsm_epoch:primary)
           )
+
+  # Reading 15 days of samples at every scrape would be too slow.
+  - name: aulario-history
+    interval: 1m
+    rules:
+      # Faculties that have responded before. Unlike the rule that uses it, this outlasts an outage of Prometheus.
+      - record: cluster_instance:faculty_up:seen15d
+        expr: |
+          cluster_instance:faculty_up:seen or last_over_time(cluster_instance:faculty_up:seen15d[15d])

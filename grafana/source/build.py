@@ -264,6 +264,7 @@ def _table(panel: Panel) -> Any:
     )
     for query in panel.queries:
         properties = [model.DynamicConfigValue("unit", query.unit or panel.unit)]
+        properties.append(model.DynamicConfigValue("noValue", "none"))  # an empty cell would repeat `no_data`
         if query.unit == DATE:
             properties.append(model.DynamicConfigValue("custom.width", DATE_COLUMN_PX))
         builder.override_by_name(query.legend, properties)

@@ -68,16 +68,21 @@ def _failover_seconds(window: str, phases: str = "detect|promote") -> str:
     return f"sum by ({_FAILOVER}) (max by ({_FAILOVER}, phase) ({reported}))"
 
 
+def _failover_wait(window: str) -> str:
+    """Select the longest wait at any faculty or web interface, with the labels of its failover."""
+    reported = f"max by (cluster, epoch) (max_over_time(aulario_failover_wait_seconds{{{CLUSTER}}}[{window}]))"
+    return f"({reported} + on (cluster, epoch) group_right () 0 * {_failover_times(window)})"
+
+
 _WRITE_BUCKETS: Final = (
-    f'aulario_request_seconds_bucket{{{FACULTIES}, leg="program"}}',
+    f"aulario_interactive_write_seconds_bucket{{{CLUSTER}}}",
     f'aulario_http_response_seconds_bucket{{{CLUSTER}, method=~"POST|PUT|PATCH|DELETE", status!="4xx"}}',
-    f'aulario_write_seconds_bucket{{{CLUSTER}, client="command"}}',
 )
-"""Each write once, at the scraped process that is nearest to its client. All three have the same bounds."""
+"""Each write once, at the scraped process that is nearest to its client. Both have the same bounds."""
 
 _WHERE_MEASURED: Final = (
     "Each write counts once: a program's at its faculty, a form or API call at the web interface, and a command's at "
-    "the primary. In a messenger: time to publish, at the primary."
+    "the primary. The rows of imports are left out. In a messenger: time to publish, at the primary."
 )
 
 
@@ -110,6 +115,7 @@ def _by_process(title: str, description: str, unit: str, expr: str, *limits: Lim
 
 _IN_RANGE: Final = f"({_failover_times('$__range')} > time() - $__range_s)"
 _WEB_STATE: Final = f"cluster_instance:aulario_web_ready:seen{{{CLUSTER}}}"
+_FACULTY_STATE: Final = f"cluster_instance:faculty_up:seen{{{CLUSTER}}}"
 _WITHOUT_SERVER: Final = f'{{{FACULTIES}, phase="without_server"}}{WINDOW}'
 
 _OVERVIEW: Final = (
@@ -134,10 +140,12 @@ _OVERVIEW: Final = (
     _latency_tile(99, "Latency, p99"),
     stat(
         "Last failover took",
-        "From the old primary's exit or last beacon until the new primary could serve. Programs wait longer, until "
-        "their faculty has found the new primary: see Faculties without a primary. Planned switchovers do not count.",
+        "The longest wait of a request at a faculty or web interface. If no request spanned the failover: the time "
+        "until the new primary could serve. The table Failovers has both. Planned switchovers do not count.",
         SECONDS,
-        f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
+        # A request that waited less than the servers needed was sent after the failover had begun.
+        f"({_failover_wait(_RETENTION)} > {_failover_seconds(_RETENTION)} or {_failover_seconds(_RETENTION)})"
+        f" and topk by (cluster) (1, {_failover_times(_RETENTION)})",
         Limit(None, GOOD),
         Limit(3, BAD),
         no_data=_NO_FAILOVER_TILE,
@@ -161,10 +169,11 @@ _OVERVIEW: Final = (
     ),
     stat(
         "Processes down",
-        "Did not respond to the last scrape. Lock services are left out, since only one of two runs, and so are web "
-        "interfaces that have never responded.",
+        "Did not respond to the last scrape. Lock services are left out, since only one of two runs, and so are "
+        "faculties and web interfaces that have never responded.",
         COUNT,
-        f'sum by (cluster) (1 - up{{{PROCESSES}, job!~"aulario-(lock|web)"}} or ({_WEB_STATE} == bool -1))',
+        f'sum by (cluster) (1 - up{{{PROCESSES}, job!~"aulario-(faculty|lock|web)"}}'
+        f" or 1 - {_FACULTY_STATE} or ({_WEB_STATE} == bool -1))",
         Limit(None, GOOD),
         Limit(1, BAD),
     ),
@@ -200,6 +209,7 @@ _OVERVIEW: Final = (
             ),
         ),
         kind=Kind.TIMELINE,
+        width=10,
         states={
             -1: State("down", BAD),
             0: State("backup", NEUTRAL),
@@ -209,16 +219,18 @@ _OVERVIEW: Final = (
     ),
     Panel(
         "Failovers",
-        "Every failover in the selected time, measured at the servers. The total is the time to detect the failure "
-        "plus the time to promote the new primary. It does not include the time that faculties need to reconnect.",
+        "Every failover in the selected time. Clients: the longest wait of a request at a faculty or web interface. "
+        "Servers: the time to detect the failure plus the time to promote the new primary.",
         SECONDS,
         (
             Query(f"{_IN_RANGE} * 1000", "When", DATE),
-            Query(f"{_failover_seconds('$__range')} and {_IN_RANGE}", "Total"),
+            Query(f"{_failover_wait('$__range')} and {_IN_RANGE}", "Clients"),
+            Query(f"{_failover_seconds('$__range')} and {_IN_RANGE}", "Servers"),
             Query(f"{_failover_seconds('$__range', 'detect')} and {_IN_RANGE}", "Detect"),
             Query(f"{_failover_seconds('$__range', 'promote')} and {_IN_RANGE}", "Promote"),
         ),
         kind=Kind.TABLE,
+        width=14,
         no_data="Appears when a backup replaces a failed primary",
         label_columns={"primary": "Primary", "epoch": "Epoch"},
     ),
@@ -280,7 +292,7 @@ _CONNECTIONS: Final = Row(
         Panel(
             "Witness and faculties",
             "Whether each responded, and whether each faculty knows a primary. If NATS holds the log: whether each "
-            "server reaches it.",
+            "server reaches it. Faculties that have never responded are left out.",
             COUNT,
             (
                 Query(
@@ -290,7 +302,7 @@ _CONNECTIONS: Final = Row(
                 ),
                 Query(f"min_over_time(rsm_engine_up{{{CLUSTER}}}{WINDOW}) * 2 - 1", "engine of {{instance}}"),
                 Query(
-                    f"{down(FACULTIES)} or sum by (cluster, instance)"
+                    f"{down(FACULTIES)} and on (cluster, instance) {_FACULTY_STATE} or sum by (cluster, instance)"
                     f" (min_over_time(aulario_server_followed{{{CLUSTER}}}{WINDOW}))",
                     _PROCESS,
                 ),

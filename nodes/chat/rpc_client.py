@@ -29,7 +29,7 @@ from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.principals import Principal, principal
 from nodes.process.loop import drain
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context, Socket, connect_request_dealer, context, send_parts
+from nodes.transport.sockets import Context, Socket, connect_request_dealer, context, follow_host_name, send_parts
 
 RETRY_AFTER_S: Final = 0.5
 """Timeout of one attempt, after which the service is looked up again and the request is resent."""
@@ -252,6 +252,7 @@ class _Connection:
         try:
             send_parts(self._socket, b"", payload)
         except zmq.Again:
+            follow_host_name(self._socket)
             return False
         self._loop.call_soon(self._read)  # sending resets ZMQ_FD, which can hide messages that have already arrived
         return True

@@ -38,7 +38,7 @@ from nodes.config.cluster import (
 )
 from nodes.config.jetstream import JetStreamConfig
 from nodes.config.mail import MailConfig
-from nodes.config.oidc import CLIENT_SECRET_FILE, OidcConfig
+from nodes.config.oidc import CLIENT_SECRET_FILE, GOOGLE_ISSUER, OidcConfig
 from nodes.config.schema import (
     DATES,
     ENGINE,
@@ -464,7 +464,7 @@ def _parse_oidc(values: dict[str, Any], root: Path) -> OidcConfig:
         if key not in values:
             raise ConfigError(f"web.oidc.{key}", "is missing")
     # A private Google account can have a verified address of the university, and outlive the person's employment.
-    if values["issuer"] == "https://accounts.google.com" and "hd" not in values.get("required_claims", ()):
+    if values["issuer"] == GOOGLE_ISSUER and "hd" not in values.get("required_claims", ()):
         raise ConfigError("web.oidc.required_claims", 'must name your Google Workspace, as in {hd = "example.edu"}')
     values.setdefault("client_secret_file", CLIENT_SECRET_FILE)
     files = {key: root / values[key] for key in ("client_secret_file", "ca") if key in values}

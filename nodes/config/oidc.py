@@ -9,6 +9,7 @@ from typing import Final
 
 CLIENT_SECRET_FILE: Final = Path("oidc/client-secret")
 CALLBACK_PATH: Final = "/entrar/oidc/callback"
+GOOGLE_ISSUER: Final = "https://accounts.google.com"
 
 ClaimRules = Mapping[str, tuple[str, ...]]
 """The accepted values of each claim."""

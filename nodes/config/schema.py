@@ -280,6 +280,8 @@ def _check_scope(value: object) -> str:
 
 
 def _check_claim_rules(value: object) -> Mapping[str, tuple[str, ...]]:
+    if isinstance(value, dict) and any(isinstance(item, dict) for item in value.values()):
+        raise ValueError('must have the name of a nested claim in quotes, as in {"attributes.groups" = "staff"}')
     if not isinstance(value, dict) or not all(isinstance(item, str | list) and item for item in value.values()):
         raise ValueError('must be a table of claims and their values, such as {groups = ["faculty", "staff"]}')
     rules = {}
@@ -400,8 +402,9 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "time_zone": ConfigKey(
         _check_time_zone,
         "IANA name, such as `America/Bogota`",
-        "the time zone for web pages, tables, explanations, spreadsheets and calendars; JSON and CSV use UTC. A new "
-        "cluster records the machine's zone unless that is UTC",
+        "the time zone for web pages, tables, explanations, spreadsheets and calendars, until one is "
+        "[chosen](../use/terms.md#time-zone); JSON and CSV use UTC. A new cluster records the machine's zone unless "
+        "that is UTC",
     ),
     "application": ConfigKey(
         _choice_checker(*APPLICATIONS),
@@ -423,7 +426,7 @@ TIMING: Mapping[str, ConfigKey] = {
     "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages); doubled while idle"),
     "lease_ms": _duration_key("how long a primary tries to hand over its role before it gives up and serves again"),
     "stall_ms": _duration_key("if one disk write takes longer, the server goes silent so that another can take over"),
-    "shrink_ms": _duration_key("how long a primary waits for a backup's acknowledgement before continuing without it"),
+    "shrink_ms": _duration_key("how long a primary waits for a silent backup; a backup that exits is removed at once"),
     "grace_ms": _duration_key("how long a backup waits for a silent primary; a primary that exits is replaced at once"),
     "hb_interval_ms": _duration_key(
         "interval between the primary's heartbeats to the faculties; backups and an idle primary send fewer"

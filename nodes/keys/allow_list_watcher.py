@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from pathlib import Path
+from threading import Lock
 from typing import Final
 
 from nodes.keys.allow_list import AllowList
@@ -41,10 +42,15 @@ class AllowListWatcher:
         self._directory_state: tuple[int, ...] | None = None
         self._next_check_s = 0.0
         self._problems: tuple[str, ...] = ()
+        self._lock = Lock()
         self._log_problems()
 
     def refresh(self) -> None:
-        """Reload the allow-list if it has changed on disk."""
+        """Reload the allow-list if it has changed on disk. Any thread may call this."""
+        with self._lock:
+            self._reload_if_changed()
+
+    def _reload_if_changed(self) -> None:
         now_s, previous_state = time.monotonic(), self._directory_state
         self._directory_state = _directory_version(self._allowed_dir)
         is_unchanged = self._directory_state == previous_state

@@ -276,6 +276,11 @@ def is_principal_revoked(directory: Path, principal: Principal) -> bool:
     return (revoked_directory(directory) / file_name(principal)).exists()
 
 
+def is_key_file_allowed(directory: Path, principal: Principal, fingerprint: str) -> bool:
+    """Return whether the allow-list has a file for this key, without reading it."""
+    return os.path.exists(f"{directory}/{ALLOWED}/{file_name(principal)}.{fingerprint}.toml")
+
+
 def is_key_revoked(directory: Path, fingerprint: str) -> bool:
     """Return whether a key was revoked on this host. Release 0.3.0 and earlier ones did not record that."""
     return (revoked_directory(directory) / fingerprint).exists()

@@ -38,6 +38,7 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 from prometheus_client.registry import Collector
 
 from nodes.process.errors import BindFailed
+from nodes.process.host_names import unresolved_names
 from nodes.process.jobs import JobMetrics, Jobs
 from nodes.process.version import version
 
@@ -177,7 +178,7 @@ class HttpExporter:
             case "/metrics":
                 return HTTPStatus.OK, CONTENT_TYPE_LATEST, self._metrics.text()
             case "/status":
-                status = {**self._get_status(), "version": self._version}
+                status = {**self._get_status(), "version": self._version, "unresolved_names": unresolved_names()}
                 if self._jobs is not None:
                     status["jobs"] = {name: job.describe() for name, job in self._jobs().items()}
                 if _describe_settings is not None:

@@ -69,7 +69,9 @@ class JobMetrics:
             ("rsm_job_last_error_timestamp_seconds", "last_error_s", "When a background job last failed, or 0."),
         ):
             gauge = GaugeMetricFamily(
-                metric, f"{description} By name: backup, snapshot, mail, oidc or certificate.", labels=["name"]
+                metric,
+                f"{description} By name: backup, snapshot, mail, oidc, certificate or register.",
+                labels=["name"],
             )
             for name, job in jobs.items():
                 gauge.add_metric([name], getattr(job, field) or 0)

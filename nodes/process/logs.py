@@ -142,4 +142,6 @@ def logger() -> Any:
         configure(**bound)
     import structlog
 
+    if not structlog.is_configured():  # a command, whose standard output may be parsed
+        return structlog.wrap_logger(structlog.PrintLogger(sys.stderr))
     return structlog.get_logger()

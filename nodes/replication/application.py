@@ -24,6 +24,7 @@ from typing import Any, NamedTuple
 from prometheus_client.registry import Collector
 
 from es.codec import Batch
+from es.log.base import EventLog
 from es.log.snapshot import Projection
 from es.machine import Machine
 from es.replication.clock_reading import ClockReading
@@ -100,6 +101,10 @@ class ApplicationFrontend:
     def ignored(self) -> Mapping[str, int]:
         """Count refused or dropped messages by reason. Runs in another thread and must not modify anything."""
         return {}
+
+    def explain_different_history(self, log: EventLog) -> str:
+        """Return the cause and remedy if the application knows why another node's hashes may differ from `log`'s."""
+        return ""
 
     def close(self) -> None:
         """Release all resources at shutdown. The server itself closes the listening socket (`door`)."""

@@ -36,7 +36,7 @@ from nodes.keys.principals import Principal
 from nodes.process.loop import Loop, drain
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.exit_detector import ExitDetector
+from nodes.transport.exit_detector import REFUSED_WITHIN_US, ExitDetector
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
@@ -87,6 +87,8 @@ class PeerLinks:
         """The process and the endpoint to which each outgoing socket connects."""
         self._listeners: list[Listener] = []
         self._old_witness_socket: Socket | None = None
+        self._old_repair_sockets: list[Socket] = []
+        self._closed_us = 0
         self.open()
 
     def open(self) -> None:
@@ -166,6 +168,13 @@ class PeerLinks:
     def tick(self, now: ClockReading) -> None:
         """Reconnect sockets that libzmq has abandoned. Call this several times per second."""
         self.ignored["called again"] += self._reconnector.tick(now)
+        if now.boot_us - self._closed_us > REFUSED_WITHIN_US:
+            self._close_old_repair_sockets()
+
+    def may_be_changing_keys(self, backup: str) -> bool:
+        """Return whether a backup whose port refused a connection may only be reopening its ports (see `close`)."""
+        session = self._follower_sessions.get(backup)
+        return self._authenticator.is_enabled and (session is None or self._repair_listener.is_connected(session))
 
     def publish(self, effect: PublishFrame) -> None:
         """Publish a batch of events to the other servers."""
@@ -203,17 +212,22 @@ class PeerLinks:
     def close(self, *, will_reopen: bool = False) -> None:
         """Close all sockets. Messages sent afterwards are lost.
 
-        With `will_reopen`, the connection to the witness stays open until the witness replies on the next one. A key
-        change would otherwise look like the exit of this process, and cause a failover (R5).
+        With `will_reopen`, the connection to the witness stays open until the witness replies on the next one, and
+        those to the repair ports stay open briefly. A key change would otherwise look like the exit of this process,
+        and cause a failover (R5) or the removal of this backup (R12).
         """
+        self._close_old_repair_sockets()
         if not will_reopen:
             self._close_old_witness_socket()
-        elif self._old_witness_socket is None:
-            self._old_witness_socket = self._peer_sockets.get(WITNESS)
+        else:
+            self._old_repair_sockets = [socket for name, socket in self._peer_sockets.items() if name != WITNESS]
+            self._closed_us = self._loop.clock().boot_us
+            if self._old_witness_socket is None:
+                self._old_witness_socket = self._peer_sockets.get(WITNESS)
         for source in self._socket_targets:
             self._loop.unregister(source)
             self._reconnector.unwatch_socket(source)
-            if source is not self._old_witness_socket:
+            if source is not self._old_witness_socket and source not in self._old_repair_sockets:
                 source.close()
         for listener in self._listeners:
             listener.close()
@@ -224,6 +238,10 @@ class PeerLinks:
         if self._old_witness_socket is not None:
             self._old_witness_socket.close()
             self._old_witness_socket = None
+
+    def _close_old_repair_sockets(self) -> None:
+        while self._old_repair_sockets:
+            self._old_repair_sockets.pop().close()
 
     def _on_peer_exit(self, beacons: Socket, peer: Principal, closed_us: int) -> None:
         # A queued beacon would otherwise count as a sign of life after the exit.

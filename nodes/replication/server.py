@@ -100,7 +100,8 @@ class Server:
         self._server_config = server_config
         self._loop = loop
         self._authenticator = authenticator
-        self._checkpoint_issuer = CheckpointIssuer(config, server_config, log, keys)
+        self._log = log
+        self._checkpoint_issuer = CheckpointIssuer(config, server_config, log, keys, self._explain_different_history)
         self._snapshot_manager = snapshots
         replica_args = log, [application.machine], protocol_timing(config.timing), now, partial(snapshots.state, log)
         self._peer_links: PeerLinks | JetStreamLink
@@ -250,6 +251,9 @@ class Server:
                 self._replication_logger.on_batches(message, now)
 
     def _on_peer_gone(self, peer: str, closed_us: int) -> None:
+        assert isinstance(self._peer_links, PeerLinks)
+        if self.replica.leading is not None and self._peer_links.may_be_changing_keys(peer):
+            return
         now = self._loop.clock()
         self._execute_effects(self.replica.on_peer_gone(peer, now, closed_us), now)
 
@@ -287,8 +291,13 @@ class Server:
                     raise Halted(
                         f"{sentence}; {rollback_recovery_advice(self._server_config.name, self._server_config.data)}"
                     )
+                case Halt("HISTORY_DIVERGED", sentence):
+                    raise Halted("; ".join(filter(None, (sentence, self._explain_different_history()))))
                 case Halt(_, sentence):
                     raise Halted(sentence)
+
+    def _explain_different_history(self) -> str:
+        return self.front.explain_different_history(self._log)
 
     def _send(self, messages: Iterable[SendMessage]) -> None:
         for message in messages:

@@ -28,8 +28,9 @@ from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication import witness_state_file
-from nodes.replication.datadir import BOOTSTRAP_FILE, load_rebuild_challenge, may_bootstrap, register_path
+from nodes.replication.datadir import load_rebuild_challenge, may_bootstrap, register_path
 from nodes.replication.metrics import ignored_messages_metric
+from nodes.replication.register_writer import RegisterWriter
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from nodes.transport import authorization, sockets
 from nodes.transport.authenticator import Authenticator
@@ -58,6 +59,7 @@ class WitnessProcess(Collector):
     ) -> None:
         self._config = config
         self._path = register_path(config.witness.data)
+        self.writer = RegisterWriter(self._path)
         names = [server.name for server in config.servers]
         register = bootstrap = rebuild = None
         if not may_bootstrap(config.witness.data):
@@ -79,11 +81,11 @@ class WitnessProcess(Collector):
         self._open()
 
     def deadline(self) -> int | None:
-        """Return the latest time for the next check for changed keys, the witness's only timer."""
+        """Return the latest time for the next check for changed keys, which is frequent enough to check the disk."""
         return self._authenticator.deadline() + KEY_CHECK_SLACK_US
 
     def on_turn(self, now: ClockReading) -> None:
-        """Report closed connections to the protocol, and reopen the socket if the keys have changed."""
+        """Report closed connections to the protocol, reopen the socket if the keys have changed, and check the disk."""
         while self._closed_sessions:
             server, session = self._closed_sessions.popitem()
             self._on_ready(now)  # a queued message would otherwise count as a sign of life after the close
@@ -92,6 +94,7 @@ class WitnessProcess(Collector):
                 self.core.on_connection_closed(server)
         if self._authenticator.tick(now):
             reopen(self._loop, self._close_listener, self._open)
+        self.writer.check_disk_if_due()
 
     def close(self) -> None:
         """Write pending checkpoints and close the socket."""
@@ -100,7 +103,7 @@ class WitnessProcess(Collector):
 
     @property
     def _epoch(self) -> int:
-        return 0 if self.core.register is None else self.core.register.epoch
+        return 0 if self.writer.register is None else self.writer.register.epoch
 
     def _load_register(self) -> Register:
         stored_state = witness_state_file.load(self._path)
@@ -109,13 +112,8 @@ class WitnessProcess(Collector):
         register, cluster_id = unpack_register(stored_state), self._config.cluster_id
         if register.cluster_id != cluster_id:
             raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {cluster_id!r}")
-        self._save_register(register)  # a crash may have left the file visible but not yet flushed
+        self.writer.save(register)  # a crash may have left the file visible but not yet flushed
         return register
-
-    def _save_register(self, register: Register) -> None:
-        witness_state_file.save(self._path, register.pack())
-        # A witness that loses this register must report the loss instead of waiting for a new cluster.
-        self._path.with_name(BOOTSTRAP_FILE).unlink(missing_ok=True)
 
     def _close_listener(self) -> None:
         if self._listener is not None:
@@ -164,23 +162,34 @@ class WitnessProcess(Collector):
             sender = sender_of(message)
             if sender is not None and sender in self.core.names:
                 self._latest_sessions[sender] = session
-            for effect in self.core.step(message, now.boot_us):
-                self._execute_effect(effect, session)
+            self._execute_effects(self.core.step(message, now.boot_us), session)
 
-    def _execute_effect(self, effect: WitnessEffect, session: PeerSession) -> None:
-        match effect:
-            case SaveRegister(register):
-                self._save_register(register)
-                logger().info(
-                    "primary or in-sync servers changed",
-                    epoch=register.epoch,
-                    primary=register.primary.node,
-                    in_sync=[member.node for member in register.in_sync],
-                )
-            case SendReply(_, message):
-                self._reply(session, pack(message))
-            case Halt(_, sentence):
-                raise Halted(f"{self._path}: {sentence}")
+    def _execute_effects(self, effects: list[WitnessEffect], session: PeerSession) -> None:
+        for effect in effects:
+            match effect:
+                case SaveRegister(register):
+                    if not self._save_register(register):
+                        return
+                case SendReply(_, message):
+                    self._reply(session, pack(message))
+                case Halt(_, sentence):
+                    raise Halted(f"{self._path}: {sentence}")
+
+    def _save_register(self, register: Register) -> bool:
+        """Store the register, report the outcome to the protocol, and return whether the write succeeded."""
+        is_changed = register != self.writer.register
+        if not self.writer.try_save(register):
+            self.core.on_save_failed()
+            return False
+        self.core.on_saved(self._loop.clock().boot_us)
+        if is_changed:
+            logger().info(
+                "primary or in-sync servers changed",
+                epoch=register.epoch,
+                primary=register.primary.node,
+                in_sync=[member.node for member in register.in_sync],
+            )
+        return True
 
     def _reply(self, session: PeerSession, payload: bytes) -> None:
         assert self._listener is not None
@@ -189,7 +198,7 @@ class WitnessProcess(Collector):
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
-        register, bootstrap, rebuild = self.core.register, self.core.bootstrap, self.core.rebuild
+        register, bootstrap, rebuild = self.writer.register, self.core.bootstrap, self.core.rebuild
         waiting: dict[str, Any] | None = None
         if register is None and bootstrap is not None:
             waiting = {"missing": bootstrap.missing_servers, "registered": sorted(bootstrap.registered)}
@@ -220,7 +229,7 @@ class WitnessProcess(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield the witness's Prometheus metrics."""
-        register = self.core.register
+        register = self.writer.register
         in_sync = () if register is None else register.in_sync
         for name, help_, value in (
             ("rsm_epoch", "Epoch in the witness's register; never decreases.", self._epoch),
@@ -258,7 +267,13 @@ def run(config: ClusterConfig, *, advice: str = "") -> None:
     shell = WitnessProcess(config, loop, context, authenticator)
     host, port = http_address(config.witness.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
-    exporter = HttpExporter(host, port, status=shell.status, registry=build_registry(shell, authenticator.refusals))
+    exporter = HttpExporter(
+        host,
+        port,
+        status=shell.status,
+        registry=build_registry(shell, authenticator.refusals),
+        jobs=lambda: {"register": shell.writer.job_status()},
+    )
     logger().info("witness started", endpoint=config.witness.endpoint, epoch=shell.status()["epoch"])
     if advice:
         logger().info(advice)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.key_management import LOCAL, create_missing_keys, node_principals, principals_without_allowed_key
+from nodes.keys.key_management import LOCAL, create_missing_keys, node_principals
 from nodes.rooms.principals import Principal, faculty, program, web
 
 
@@ -26,11 +26,6 @@ def ensure_keys(config: ClusterConfig, extra: Iterable[Principal] = ()) -> None:
     Raises KeysError or OSError.
     """
     create_missing_keys(config.keys, (*cluster_principals(config), *extra))
-
-
-def processes_without_key(config: ClusterConfig) -> tuple[Principal, ...]:
-    """Return the cluster's processes that have no allowed key on this host."""
-    return principals_without_allowed_key(config.keys, process_principals(config))
 
 
 def process_principals(config: ClusterConfig) -> tuple[Principal, ...]:

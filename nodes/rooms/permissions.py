@@ -11,6 +11,8 @@ from nodes.rooms.wire.schema import CorrectRequest, DirectoryRequest, Placements
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
+from projections.rooms.directory.format_levels import SETTINGS_LEVEL
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.events import OPERATOR_ACTOR, is_operator
@@ -40,6 +42,16 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
 )
 
 _IMPORT_CHANGES = ImportStarted, ImportAnswersSaved
+
+REVOCABLE_KINDS: Final = ("operator", "faculty")
+"""The kinds of key that the log can revoke. Other keys obey only the files, so that no event can prevent a recovery."""
+
+
+def is_refused_by_log(directory: Directory, owner: Principal, fingerprint: str) -> bool:
+    """Return whether servers refuse a key because the log revokes it, whatever their allow-lists say."""
+    if not directory.revoked_keys or directory.format_level < SETTINGS_LEVEL:
+        return False
+    return owner.kind in REVOCABLE_KINDS and (str(owner), fingerprint) in directory.revoked_keys
 
 
 def acting_principal(peer: Principal, request: ServerRequest) -> Principal:

@@ -14,7 +14,7 @@ from nodes.keys import principals
 from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 
 __all__ = [
-    "KINDS", "OPERATOR", "REQUESTER", "WITNESS", "Principal",
+    "KINDS", "OPERATOR", "REQUESTER", "VISITOR", "WITNESS", "Principal",
     "faculty", "principal", "program", "program_id_of", "server", "web",
 ]  # fmt: skip
 
@@ -26,12 +26,15 @@ OPERATOR: Final = Principal("operator", "local")
 REQUESTER: Final = Principal("requester")
 """The role of a person who may only ask for rooms. It has no key, so it is not among KINDS."""
 
+VISITOR: Final = Principal("visitor")
+"""The role of a token that may only read the published timetable. It has no key either."""
+
 PERSON_ROLE_KINDS: Final = ("operator", "auditor", "faculty", "program", REQUESTER.kind)
 
 
 def principal(text: str) -> Principal:
     """Parse a principal of this application. Raises ValueError."""
-    return REQUESTER if text == REQUESTER.kind else principals.principal(text, KINDS)
+    return Principal(text) if text in (REQUESTER.kind, VISITOR.kind) else principals.principal(text, KINDS)
 
 
 def faculty(faculty_id: int) -> Principal:

@@ -196,7 +196,7 @@ class Listener:
         Return None on success, or the reason for failure: PEER_GONE, PEER_FULL or REVOKED. REVOKED is also counted and
         logged.
         """
-        if not self._is_connected(session):
+        if not self.is_connected(session):
             if not self.is_revoked(session):
                 return PEER_GONE
             self.refuse(session, REVOKED, "reply not sent")
@@ -275,7 +275,7 @@ class Listener:
             return session
         return self._new_session(route, first_frame, user_id, fd)
 
-    def _is_connected(self, session: PeerSession) -> bool:
+    def is_connected(self, session: PeerSession) -> bool:
         """Return whether the session still owns its routing id and has an allowed key.
 
         This is reliable because libzmq reports a disconnect before it reassigns the routing id.

@@ -1,4 +1,4 @@
-"""Reconnect long-lived outgoing connections that libzmq has abandoned.
+"""Reconnect long-lived outgoing connections that libzmq has abandoned, or whose host name has a new address.
 
 libzmq normally reconnects after a connection breaks. If the peer sent invalid bytes, however, libzmq abandons it
 permanently and reports nothing. This happens when data is corrupted in transit, or when another program briefly held
@@ -16,8 +16,16 @@ import zmq
 from es.replication.clock_reading import ClockReading
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain
-from nodes.transport.exit_detector import ExitDetector
-from nodes.transport.sockets import CALL_EVENTS, Context, Socket, decode_monitor_event, monitor, reconnect
+from nodes.transport.exit_detector import REFUSED_WITHIN_US, ExitDetector
+from nodes.transport.sockets import (
+    CALL_EVENTS,
+    Context,
+    Socket,
+    decode_monitor_event,
+    follow_host_name,
+    monitor,
+    reconnect,
+)
 
 RECONNECT_AFTER_US: Final = 250_000
 """How long to wait for libzmq to reconnect by itself."""
@@ -70,6 +78,10 @@ class Reconnector:
 
         Call this several times per second.
         """
+        for socket, state in self._connections.items():
+            # Not sooner, or a refusal at the new address could be taken for the exit of the peer at the old one.
+            if state.failing_since_us is not None and now.boot_us - state.failing_since_us > REFUSED_WITHIN_US:
+                follow_host_name(socket)
         abandoned = [
             (socket, state)
             for socket, state in self._connections.items()

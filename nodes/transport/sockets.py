@@ -22,12 +22,14 @@ import time
 from contextlib import suppress
 from itertools import count
 from typing import Any, Final, Protocol, TypeVar
+from weakref import WeakKeyDictionary
 
 import zmq
 
 from es.limits import BATCH_BYTES_MAX, FETCH_BYTES_MAX
 from nodes.keys.principals import WITNESS, Principal
 from nodes.process.errors import BindFailed
+from nodes.process.host_names import FIRST_LOOKUP_S, resolve_endpoint
 from nodes.process.loop import Socket as Socket
 from nodes.transport import listener_names
 
@@ -127,6 +129,15 @@ REBIND_WITHIN_S: Final = 0.5
 REBIND_PAUSE_S: Final = 0.005
 """Interval between bind attempts. libzmq releases a port a few milliseconds after its socket is closed."""
 
+QUICK_LOOKUP_S: Final = 0.02
+"""How long a new socket waits for the first look-up of a host name. This is short enough for an event loop."""
+
+_UNRESOLVED: Final = "tcp://127.0.0.1:0"
+"""Stands in for a name without an address. Nothing can listen on port 0, so the peer appears to be down."""
+
+_named_endpoints: Final[WeakKeyDictionary[Socket, str]] = WeakKeyDictionary()
+"""The configured endpoint of each socket that connects to a host name."""
+
 _EVENT: Final = struct.Struct("=hi")
 _monitors: Final = count()
 """Counter for monitor endpoint names. Names are never reused, because libzmq releases them with a delay."""
@@ -145,11 +156,6 @@ class SocketSecurity(Protocol):
     def call(self, socket: Socket, peer: Principal) -> None:
         """Configure a socket before connecting it to `peer`, so that no other process can impersonate the peer."""
         ...
-
-
-def libzmq_version() -> str:
-    """Return the version of libzmq, such as `4.3.5`."""
-    return zmq.zmq_version()
 
 
 _THREADS: Final = 2
@@ -254,9 +260,14 @@ def connect_monitored_req(
 
     The monitor covers the socket's whole lifetime, and reports EVENT_MONITOR_STOPPED after the socket is closed.
     """
-    req = _create_socket(context, zmq.REQ, MESSAGES_MAX, MESSAGE_BYTES_MAX)
-    events = monitor(context, req, ATTEMPT_EVENTS)
-    return _connect(req, endpoint, peer, security), events
+    return _connect_monitored(context, zmq.REQ, endpoint, peer, security)
+
+
+def connect_monitored_dealer(
+    context: Context, endpoint: str, peer: Principal, security: SocketSecurity
+) -> tuple[Socket, Socket]:
+    """Like `connect_monitored_req`, but with a DEALER for many requests in flight."""
+    return _connect_monitored(context, zmq.DEALER, endpoint, peer, security)
 
 
 # --- worker pool: Unix sockets in a directory private to the process's user
@@ -418,6 +429,18 @@ def _connect_dealer(
     return _connect(dealer, endpoint, peer, security)
 
 
+def _connect_monitored(
+    context: Context, kind: int, endpoint: str, peer: Principal, security: SocketSecurity
+) -> tuple[Socket, Socket]:
+    socket = _create_socket(context, kind, MESSAGES_MAX, MESSAGE_BYTES_MAX)
+    try:
+        events = monitor(context, socket, ATTEMPT_EVENTS)
+    except zmq.ZMQError:  # out of file descriptors
+        socket.close()
+        raise
+    return _connect(socket, endpoint, peer, security), events
+
+
 def _connect_subscriber(
     context: Context,
     endpoint: str,
@@ -435,11 +458,13 @@ def _connect_subscriber(
 def _bind(socket: Socket, endpoint: str) -> Socket:
     """Bind the socket, retrying briefly in case this process has only just released the endpoint."""
     socket.set(zmq.BACKLOG, LISTEN_BACKLOG)
-    deadline_s = time.monotonic() + REBIND_WITHIN_S
     try:
+        # Only a starting process waits here. If the name has no address, libzmq reports the error.
+        resolved_endpoint = resolve_endpoint(endpoint, FIRST_LOOKUP_S) or endpoint
+        deadline_s = time.monotonic() + REBIND_WITHIN_S
         while True:
             try:
-                socket.bind(endpoint)
+                socket.bind(resolved_endpoint)
                 return socket
             except zmq.ZMQError as error:
                 if error.errno != zmq.EADDRINUSE or time.monotonic() >= deadline_s:
@@ -452,17 +477,28 @@ def _bind(socket: Socket, endpoint: str) -> Socket:
 
 def _connect(socket: Socket, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     security.call(socket, peer)
-    socket.connect(endpoint)
+    resolved_endpoint = resolve_endpoint(endpoint, QUICK_LOOKUP_S) or _UNRESOLVED
+    if resolved_endpoint != endpoint:
+        _named_endpoints[socket] = endpoint
+    socket.connect(resolved_endpoint)
     return socket
 
 
-def reconnect(socket: Socket) -> str:
-    """Disconnect and reconnect a socket, and return its endpoint."""
+def reconnect(socket: Socket, new_endpoint: str | None = None) -> str:
+    """Disconnect a socket, connect it to the same or a new endpoint, and return the previous one."""
     endpoint = bound_endpoint(socket)
     with suppress(zmq.ZMQError):  # libzmq has already dropped the connection
         socket.disconnect(endpoint)
-    socket.connect(endpoint)
+    socket.connect(new_endpoint or endpoint)
     return endpoint
+
+
+def follow_host_name(socket: Socket) -> None:
+    """Reconnect a socket if its host name has a new address. Call this repeatedly while it cannot connect."""
+    named_endpoint = _named_endpoints.get(socket)
+    endpoint = None if named_endpoint is None else resolve_endpoint(named_endpoint)
+    if endpoint is not None and endpoint != bound_endpoint(socket):
+        reconnect(socket, endpoint)
 
 
 def bound_endpoint(socket: Socket) -> str:

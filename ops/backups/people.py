@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
-import click
-
 from es.machine import Event
 from projections.rooms.decisions.directory_changes import owner_removed_event
 from projections.rooms.directory import events
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
-from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import with_moment
@@ -49,14 +44,3 @@ def withdraw_requests_of_removed(restored: RequestHistory, latest: Directory) ->
             event = owner_removed_event(booking.faculty_id, request_id_of(booking.transaction_id))
             withdrawals.append(with_moment(event, restored.moment(restored.seq)))
     return withdrawals
-
-
-def print_restored_people(people: Sequence[Person]) -> None:
-    if not people:
-        return
-    click.echo("People are as at the end of the backup. Repeat any later removal with `aulario people remove`.")
-    staff = [person for person in people if person.is_staff]
-    if staff:
-        click.echo("Review the staff:")
-    for person in staff:
-        click.echo(f"  {person.account}  {', '.join(person.roles)}")

@@ -6,12 +6,12 @@ names and principals of the tokens.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Final, Literal, NamedTuple
 
-import click
 import msgspec
 from msgspec import Meta, Struct
 
@@ -19,22 +19,21 @@ from es.codec import BatchBuilder
 from es.log.lmdb_log import LmdbLog
 from es.machine import Event
 from nodes.config.cluster import ClusterConfig
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import revoke_keys
 from ops.backups.people import later_changes_of_people, withdraw_requests_of_removed
-from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
 from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
 from ops.cluster.grants.store import GrantStore
 from ops.config.directory import write_file_atomically
+from ops.config.time_zone import initial_zone
+from ops.errors import INTEGRITY, OperationError
 from ops.log.backup_directory import LOG, WEB
 from ops.log.copying import append_committed_batches
 from ops.log.reader import committed_batches, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
-from ops.terminal.exit_codes import INTEGRITY, CommandExit
-from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.output import format_count, printable_text
-from ops.terminal.time_zone import display_zone
-from projections.rooms.directory.events import DirectoryChange, GrantsRevoked
+from projections.rooms.directory.events import DirectoryChange, GrantsRevoked, KeyRevoked
 from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
 from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
@@ -80,18 +79,25 @@ class RestoredGrants(NamedTuple):
     people: list[Person]
 
 
-def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> None:
-    """Write the `web.json` of the backup `target`. A feed that it already has stays unless it was revoked."""
+def write_web_backup(
+    config: ClusterConfig, directory: Path, target: Path, open_log: Callable[[], GrantLog]
+) -> list[str]:
+    """Write the `web.json` of the backup `target`, and return warnings. Its feeds stay unless they were revoked."""
     files = GrantFiles(directory)
     # Read the files before the log, because a web interface moves their contents into the log.
     revoked = set(files.revocations())
     grants = GrantStore(config, directory, GrantLog(config)).list_valid_grants()
-    store = GrantStore(config, directory, open_grant_log(config, asks_primary=False))
+    store = GrantStore(config, directory, open_log())
     grants += store.list_valid_grants()
     revoked.update(store.log.directory.revoked)
 
-    feeds = {}
-    if (previous := _read_previous_web_backup(target)) is not None:
+    feeds, warnings = {}, []
+    try:
+        previous = read_web_backup(target)
+    except OperationError:
+        previous = None
+        warnings.append(f"replacing {target / WEB}, which cannot be read")
+    if previous is not None:
         revoked.update(previous.revoked)
         # Releases that wrote format 1 recorded a revocation only by deleting the feed's file.
         if previous.format > 1 or not files.has_ever_stored_kind(FEED):
@@ -106,25 +112,18 @@ def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> No
     kept.sort(key=lambda feed: feed.created_us)
     web = WebBackup(FORMAT, kept, list(tokens.values()), sorted(revoked))
     write_file_atomically(target / WEB, msgspec.json.encode(web).decode(), mode=0o600)
-
-
-def _read_previous_web_backup(target: Path) -> WebBackup | None:
-    try:
-        return read_web_backup(target)
-    except CommandExit:
-        click.echo(f"warning: replacing {target / WEB}, which cannot be read", err=True)
-        return None
+    return warnings
 
 
 def read_web_backup(target: Path) -> WebBackup | None:
-    """Return the feeds and tokens in a backup, or None if it predates them. Raise CommandExit if they are damaged."""
+    """Return a backup's feeds and tokens, or None if it predates them. Raise OperationError if they are damaged."""
     path = target / WEB
     try:
         return msgspec.json.decode(path.read_bytes(), type=WebBackup)
     except FileNotFoundError:
         return None
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise CommandExit(
+        raise OperationError(
             f"{path} is damaged or from a newer version ({error}); remove it to restore without calendar feeds",
             INTEGRITY,
         ) from None
@@ -133,7 +132,7 @@ def read_web_backup(target: Path) -> WebBackup | None:
 def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, directory: Path) -> RestoredGrants:
     """End the grants in the restored log except its feeds, and write the backup's other feeds to files.
 
-    The whole backup decides which feeds and people stay, so that restoring an earlier moment revives no access.
+    The whole backup decides which feeds, people and keys stay, so that restoring an earlier moment revives no access.
     """
     data = config.server(config.preferred).data
     latest = call_in_child_process(target / LOG, partial(_read_directory_from_log, target / LOG))
@@ -153,6 +152,11 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
         ending_ids = sorted((others.keys() | revoked) - restored.revoked.keys())
         for start in range(0, len(ending_ids), REVOKED_AT_ONCE_MAX):
             changes.append(GrantsRevoked(tuple(ending_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED))
+        changes += [KeyRevoked(*key) for key in sorted(latest.revoked_keys - restored.revoked_keys)]
+    # The backup's machine may have allowed a key that was revoked on another machine.
+    for key in AllowList(config.keys).all():
+        if (str(key.principal), key.fingerprint) in latest.revoked_keys:
+            revoke_keys(config.keys, key.principal, key.fingerprint)
     changes += later_changes_of_people(restored, latest)
     events = [event_of(change, _ACTOR, "") for change in changes]
     call_in_child_process(data, partial(_append_events, data, events + withdrawals))
@@ -180,7 +184,7 @@ def _read_directory_from_log(data: Path) -> Directory:
 def _read_directory_and_withdrawals(data: Path, latest: Directory) -> tuple[Directory, list[Event]]:
     with open_log_readonly(data) as log:
         history = RequestHistory.of(committed_batches(log))
-    history.zone = display_zone()
+    history.zone = initial_zone()
     return history.directory, withdraw_requests_of_removed(history, latest)
 
 
@@ -193,32 +197,3 @@ def _append_events(data: Path, events: list[Event]) -> None:
             batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
             batch.add_all(NAME, events[start : start + _EVENTS_PER_BATCH])
             append_committed_batches(log, iter([batch.seal()]))
-
-
-def print_restored_grants(grants: RestoredGrants, directory: Path | None) -> None:
-    """List the feeds and the ended links, and the commands that create the tokens again.
-
-    `directory` is None if the cluster will run in the directories that `aulario join` creates.
-    """
-    if not grants.is_known:
-        click.echo("This backup was made by an older version, and has no calendar feeds or API tokens.")
-        click.echo("Create any that you need again with `aulario web calendar new` and `aulario web token new`.")
-        return
-    dir_option = pasteable_option("--dir", directory or "cluster")
-    click.echo(f"Restored {format_count(len(grants.feeds), 'calendar feed')}{':' if grants.feeds else '.'}")
-    for feed in grants.feeds:
-        click.echo(f"  {printable_text(feed.describe())}")
-    if grants.feeds:
-        click.echo("If a feed was revoked after this backup, its URL works again. Revoke it with:")
-        click.echo(f"  {pasteable_command('web calendar revoke', ['ID'], dir_option)}")
-    if grants.links:
-        click.echo("These sign-in links and sessions have ended. Create new links on the page People:")
-    for link in grants.links:
-        click.echo(f"  {printable_text(link.describe())}")
-    if grants.tokens:
-        click.echo("All API tokens have ended. Start the cluster, then create those that you still need:")
-    for token in grants.tokens:
-        options = [pasteable_option("--as", principal) for principal in token.principals]
-        click.echo(f"  {printable_text(pasteable_command('web token new', [token.name], *options, dir_option))}")
-    if directory is None and (grants.feeds or grants.tokens):
-        click.echo("Run these commands on a server's machine, with the directory that `aulario join` created.")

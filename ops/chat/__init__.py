@@ -1,1 +1,1 @@
-"""The `aulario chat` commands."""
+"""The group messenger's setup, launch and helpers, which commands and pages share."""

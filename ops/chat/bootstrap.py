@@ -26,7 +26,7 @@ from nodes.keys.key_management import create_missing_keys, make_keys, principals
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
 from ops.config.directory import config_in_force, config_path, is_cluster_directory, write_file_atomically
-from ops.terminal.time_zone import set_display_zone
+from ops.config.time_zone import set_display_zone
 from projections.chat.group_membership import EXISTS, CreateGroup, CreateUser, Join
 
 BASE_PORT: Final = 5_700

@@ -24,7 +24,7 @@ from ops.cluster.launcher import RunningCluster
 from ops.cluster.supervisor import READY_POLL_S, Supervisor
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_path
-from ops.terminal.exit_codes import CommandExit
+from ops.errors import OperationError
 
 T = TypeVar("T")
 
@@ -56,7 +56,7 @@ def initialize_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> M
         )
         location = ChatLocation(config, directory, campus.absolute())
         links = {f"{person.kind} {person.name}": create_sign_in_link(location, person) for person in people}
-    except CommandExit as error:
+    except OperationError as error:
         cause = str(error).removeprefix(f"{CHAT}: ")
         return {"trouble": f"{cause}; fix this and restart `aulario up`, which then creates any missing groups"}
     except (RequestFailed, EsError, OSError) as error:
@@ -65,7 +65,7 @@ def initialize_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> M
 
 
 async def _await_unless_chat_exits(supervisor: Supervisor, work: Coroutine[Any, Any, T]) -> T:
-    """Return the result of `work`, or raise CommandExit with the chat's error as soon as the chat exits."""
+    """Return the result of `work`, or raise OperationError with the chat's error as soon as the chat exits."""
     task = asyncio.create_task(work)
     while not task.done():
         if not supervisor.is_process_running(CHAT):

@@ -13,11 +13,11 @@ from typing import Final, NamedTuple, TypeAlias
 
 from es.name_validation import fold_for_search, normalize_nfc
 from nodes.config.text_encoding import decode_text
-from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.tables import Row, Table, decode_windows_1252, iter_lines, read_candidate_tables
-from nodes.imports.files.workbook import ROWS_MAX
-from nodes.imports.tables.cells import is_placeholder, split_labels
 from nodes.keys.principals import is_person_name
+from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.lists.files.tables import Row, Table, decode_windows_1252, iter_lines, read_candidate_tables
+from ops.lists.files.workbook import ROWS_MAX
+from ops.lists.tables.cells import is_placeholder, split_labels
 
 _NAME, _GIVEN, _MIDDLE, _SURNAME, _GROUP, _EMAIL, _NUMBER = range(7)
 _TITLES: Final = {

@@ -13,10 +13,14 @@ import sys
 import traceback
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from importlib import import_module
 from pathlib import Path
 from typing import Final, NoReturn
 
 from nodes.rooms.clients.interrupts import SIGNALS
+
+ENTRY_MODULE: Final = "ops.cli"
+"""The module that every process runs, whether it is forked or started with `python -m`."""
 
 _ADDRESS_FIELDS: Final = slice(45, 49)
 """The fields of /proc/PID/stat with the addresses of the command line and environment, counted from the state field."""
@@ -42,9 +46,7 @@ def run_cli_in_forked_child(command: Sequence[str], arguments: Sequence[str], en
         for number in SIGNALS:
             if signal.getsignal(number) != signal.SIG_IGN:
                 signal.signal(number, signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL)
-        from ops.cli import main
-
-        main(arguments)
+        import_module(ENTRY_MODULE).main(arguments)
     except SystemExit as end:
         exit_code = end.code if isinstance(end.code, int) else 1
     except BaseException:  # noqa: BLE001 - mimic the interpreter's handling of uncaught exceptions

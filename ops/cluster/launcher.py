@@ -42,6 +42,7 @@ from ops.cluster.supervisor import (
     spawn_aulario,
 )
 from ops.config.application_lookup import preload_process_modules, process_principals
+from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.directory import (
     log_directory,
     run_directory,
@@ -52,8 +53,7 @@ from ops.config.directory import (
 )
 from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.config.settings_watcher import record_baseline
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
-from ops.terminal.options import pasteable_command, pasteable_option
+from ops.errors import INTEGRITY, REFUSED, UNREACHABLE, USAGE, ErrorKind, OperationError
 
 FACULTIES = "faculties"
 """The name of the first process that serves several faculties. Further ones add their first id: `faculties-11`."""
@@ -96,7 +96,7 @@ def running_cluster(
     preload: Modules to import while the processes start, for a process that the caller will start next.
     on_slow_start: If given, a slow start does not fail, and this function receives a warning every minute.
 
-    Raise `CommandExit` with the error message and exit status of any process that fails to start.
+    Raise `OperationError` with the error message and exit status of any process that fails to start.
     """
     directory = directory.absolute()
     run = run_directory(directory)
@@ -104,7 +104,7 @@ def running_cluster(
     try:
         lock = DirectoryLock(run)
     except LogInUse:
-        raise CommandExit(f"a cluster is already running in {directory}", REFUSED) from None
+        raise OperationError(f"a cluster is already running in {directory}", REFUSED) from None
     supervisor = Supervisor(
         log_directory(directory), lambda pids: write_process_ids(directory, pids), surroundings, on_slow_start
     )
@@ -158,7 +158,7 @@ class _FailedProcesses:
         self._data_directories = {} if whole else data
 
     def tolerate_exit(self, name: str) -> bool:
-        """Handle a process exit and return whether startup can continue. Raise `CommandExit` if no server is left."""
+        """Handle a process exit and return whether startup can continue. Raise OperationError if no server is left."""
         if name.startswith(FACULTIES):
             # One faculty failed: start each in its own process, so that the others can run.
             members = self._supervisor.hosted_process_names(name)
@@ -168,8 +168,8 @@ class _FailedProcesses:
         if name not in self._data_directories:
             return False
         failure = self._supervisor.exit_error(name)
-        is_disk_error = failure.exit_code in (USAGE, UNREACHABLE) and str(self._data_directories[name]) in str(failure)
-        if failure.exit_code != INTEGRITY and not is_disk_error:
+        is_disk_error = failure.kind in (USAGE, UNREACHABLE) and str(self._data_directories[name]) in str(failure)
+        if failure.kind != INTEGRITY and not is_disk_error:
             return False
         self.names.append(name)
         if self._server_processes <= set(self.names):
@@ -177,16 +177,16 @@ class _FailedProcesses:
         return True
 
     def require_in_sync_server(self, in_sync: Iterable[str]) -> None:
-        """Raise `CommandExit` if every up-to-date server failed to start, since no other may become primary."""
+        """Raise `OperationError` if every up-to-date server failed to start, since no other may become primary."""
         required_processes = {f"server-{name}" for name in in_sync}
         if required_processes and required_processes <= set(self.names):
             raise self._startup_error(
                 required_processes, "; the other servers may lack committed events, so none can become primary"
             )
 
-    def _startup_error(self, servers: Set[str], consequence: str = "") -> CommandExit:
+    def _startup_error(self, servers: Set[str], consequence: str = "") -> OperationError:
         failures = [self._supervisor.exit_error(name) for name in self.names if name in servers]
-        return CommandExit(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
+        return OperationError(f"{'; '.join(map(str, failures))}{consequence}", failures[0].kind)
 
     def append_errors_to_reason(self, reason: str | None) -> str | None:
         """Append the errors of the failed processes to `reason`, the reason that the cluster is not ready."""
@@ -292,7 +292,7 @@ def group_faculties_into_processes(
 
 
 def _check_keys(config: ClusterConfig, directory: Path) -> None:
-    """Raise `CommandExit` if a process has no allowed key, since the cluster would never become ready."""
+    """Raise `OperationError` if a process has no allowed key, since the cluster would never become ready."""
     from nodes.keys.key_management import principals_without_allowed_key
 
     revoked_principals = (
@@ -300,7 +300,7 @@ def _check_keys(config: ClusterConfig, directory: Path) -> None:
     )
     if revoked_principals:
         rotate = pasteable_command("keys rotate", [revoked_principals[0]], pasteable_option("--dir", directory))
-        raise CommandExit(
+        raise OperationError(
             f"no allowed key for {', '.join(map(str, revoked_principals))}: create one with "
             f"`{rotate}`, or remove the process from aulario.toml",
             REFUSED,
@@ -337,8 +337,11 @@ def _initialize_data_in_background(directory: Path, time_limit_s: float | None) 
             except subprocess.TimeoutExpired:
                 child.kill()
                 child.wait()
-                raise CommandExit(f"timed out creating the data directories in {directory}", REFUSED) from None
+                raise OperationError(f"timed out creating the data directories in {directory}", REFUSED) from None
         output.seek(0)
         lines = output.read(SENTENCE_BYTES_MAX).decode(errors="replace").splitlines()
     if code > 0:
-        raise CommandExit(lines[-1].removeprefix(ERROR_PREFIX) if lines else f"init exited with status {code}", code)
+        raise OperationError(
+            lines[-1].removeprefix(ERROR_PREFIX) if lines else f"init exited with status {code}",
+            ErrorKind.of_exit_status(code),
+        )

@@ -4,31 +4,16 @@ from __future__ import annotations
 
 import os
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import Final
 
-import click
-
 from nodes.config.cluster import HOST
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
-from ops.terminal.options import Command
+from ops.errors import UNREACHABLE, OperationError
 
 IpAddress = IPv4Address | IPv6Address
 LOOPBACK: Final = ip_address(HOST)
-
-
-def _parse_address(text: str) -> IpAddress:
-    try:
-        return ip_address(text)
-    except ValueError:
-        raise click.BadParameter(f"{text!r} is not an IP address; give one without a port, such as 0.0.0.0") from None
-
-
-def listen_option(name: str, help_text: str) -> Callable[[Command], Command]:
-    """Return a decorator that adds an option whose value is an IP address, or None if it is omitted."""
-    return click.option(name, type=_parse_address, metavar="ADDRESS", help=help_text)
 
 
 def is_exposed(address: IpAddress | None) -> bool:
@@ -45,7 +30,7 @@ def format_host_and_port(address: IpAddress | None, port: int) -> str:
 def open_listeners(server: str, address: IpAddress | None, port: int) -> Iterator[list[socket.socket]]:
     """Yield sockets that listen on `address` and on 127.0.0.1, where `aulario up` and sign-in links connect.
 
-    Raise CommandExit, naming the `server`, if one cannot be bound.
+    Raise OperationError, naming the `server`, if one cannot be bound.
     """
     address = address or LOOPBACK
     addresses = [address] if address == LOOPBACK or address.is_unspecified else [LOOPBACK, address]
@@ -65,7 +50,7 @@ def open_listener(server: str, address: IpAddress, port: int) -> socket.socket:
         reason = os.strerror(error.errno or 0)
         if isinstance(error, PermissionError):
             reason += "; for a port below 1024, run `aulario init --systemd` and install the new units"
-        raise CommandExit(
+        raise OperationError(
             f"{server} cannot listen on {format_host_and_port(address, port)}: {reason}", UNREACHABLE
         ) from None
     # Connections inherit this. Without it, a response's body waits 40 ms for the acknowledgement of its headers.

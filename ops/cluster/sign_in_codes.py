@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Final
 
 from nodes.keys.key_file import chown_like_directory, make_directory
-from ops.terminal.options import pasteable_command, pasteable_option
+from ops.config.command_lines import pasteable_command, pasteable_option
 
 VALID_S: Final = 600
 _LETTERS: Final = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"

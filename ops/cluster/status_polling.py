@@ -15,6 +15,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
+from nodes.process.host_names import FIRST_LOOKUP_S, address_of
 
 STATUS_TIMEOUT_S = 1.0
 STATUS_BYTES_MAX = 1 << 20
@@ -25,8 +26,11 @@ Plain = dict[str, Any]
 
 def fetch_status(url: str) -> Plain | None:
     """Return the `/status` of one process, or None if it does not respond within a second."""
+    host, port = http_address(url)
+    if (address := address_of(host, FIRST_LOOKUP_S)) is None:
+        return None
     try:  # importing http.client would take longer than all the requests together
-        with create_connection(http_address(url), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
+        with create_connection((address, port), STATUS_TIMEOUT_S) as connection, connection.makefile("rb") as answer:
             connection.sendall(build_status_request(url))
             return parse_status(answer.read(STATUS_BYTES_MAX))
     except (OSError, ValueError):
@@ -181,14 +185,17 @@ def describe_process(answer: Plain) -> str:
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
-_COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk", "settings")
+_COMMON_KEYS = (
+    "key", "version", "configuration_digests", "key_digests", "allowed_keys", "disk", "settings", "unresolved_names",
+)  # fmt: skip
 _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
     "clock_skew_s", "unreachable", "connected", "witness_generation", "awaited_witness", "format_level",
-    "jobs", "lacks_time_zone",
+    "jobs", "lacks_time_zone", "current_term", "time_zone", "log_age_s", "room_list", "revoked_allowed_keys",
+    "pending_erasures",
 )  # fmt: skip
 _TAKING_OVER = ("promising", "claiming", "opening")
-_WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap")
+_WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap", "jobs")
 _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
 

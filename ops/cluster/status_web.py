@@ -12,6 +12,9 @@ from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines, web_
 from ops.cluster import status_polling
 from ops.cluster.status_polling import ASKING_AT_ONCE, Plain, describe_process
 
+WEB_STARTING: Final = "the web interface is starting"
+"""The `waits_for` of an interface that has not had time to connect to the primary."""
+
 _FIELDS: Final = (
     "pid",
     "key",
@@ -26,6 +29,7 @@ _FIELDS: Final = (
     "certificate",
     "jobs",
     "settings",
+    "unresolved_names",
 )
 
 

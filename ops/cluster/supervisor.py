@@ -23,8 +23,8 @@ from typing import IO, NamedTuple
 import ops
 from nodes.config.today import NOW_VARIABLE
 from nodes.process.logs import READING
-from ops.cluster.forked_process import is_safe_to_fork, run_cli_in_forked_child
-from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, USAGE, CommandExit
+from ops.cluster.forked_process import ENTRY_MODULE, is_safe_to_fork, run_cli_in_forked_child
+from ops.errors import INTEGRITY, UNREACHABLE, USAGE, ErrorKind, OperationError
 
 RESTART_AFTER_S = 1.0
 RESTART_AFTER_MAX_S = 30.0
@@ -212,26 +212,25 @@ class Supervisor:
         self.stop_tracking(name)
 
     def restart_gracefully(self, name: str) -> int:
-        """Restart a process with SIGTERM and return its exit status. Raise `CommandExit` if it does not exit."""
+        """Restart a process with SIGTERM and return its exit status. Raise `OperationError` if it does not exit."""
         child = self._children[name]
         child.process.terminate()
         try:
             code = child.process.wait(STOP_WITHIN_S)
         except subprocess.TimeoutExpired:
-            raise CommandExit(f"{name} did not exit within {STOP_WITHIN_S:g} s of SIGTERM", UNREACHABLE) from None
+            raise OperationError(f"{name} did not exit within {STOP_WITHIN_S:g} s of SIGTERM", UNREACHABLE) from None
         self._children[name] = self._spawn(name, child.arguments)
         self._publish_pids()
         return code
 
-    def exit_error(self, name: str) -> CommandExit:
+    def exit_error(self, name: str) -> OperationError:
         """Return an exception with the error message and exit status of a process that has exited."""
         child = self._children[name]
         code = child.process.returncode
         message = self._last_logged_error(child)
         if code < 0:
-            return CommandExit(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
-        exit_status = code if OK < code <= INTEGRITY else UNREACHABLE
-        return CommandExit(f"{name}: {message or f'exited with status {code}'}", exit_status)
+            return OperationError(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
+        return OperationError(f"{name}: {message or f'exited with status {code}'}", ErrorKind.of_exit_status(code))
 
     def await_ready(
         self,
@@ -241,7 +240,7 @@ class Supervisor:
     ) -> None:
         """Wait until the cluster is ready, that is, until the callback `unreadiness` returns no reason to wait.
 
-        Raise `CommandExit` on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
+        Raise OperationError on timeout, or if a process exits and `may_end` returns False for it. The timeout restarts
         whenever a server reports progress in reading its log.
         """
         began_s = time.monotonic()
@@ -257,7 +256,7 @@ class Supervisor:
                 deadline_s = time.monotonic() + time_limit_s
             if time.monotonic() > deadline_s:
                 if self._on_slow_start is None:
-                    raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {reason}", UNREACHABLE)
+                    raise OperationError(f"the cluster was not ready within {time_limit_s:g} s: {reason}", UNREACHABLE)
                 self._on_slow_start(f"still waiting after {time.monotonic() - began_s:.0f} s: {reason}")
                 deadline_s = time.monotonic() + time_limit_s
             # On a slow machine, frequent polls would take processor time from the processes that are starting.
@@ -337,7 +336,7 @@ def spawn_aulario(
     environ = {key: value for key, value in os.environ.items() if key == NOW_VARIABLE or not key.startswith("AULARIO_")}
     environ["PYTHONPATH"] = os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])
     environ |= surroundings.environ
-    command = [*surroundings.prefix, sys.executable, "-P", "-m", "ops.cli", *arguments]
+    command = [*surroundings.prefix, sys.executable, "-P", "-m", ENTRY_MODULE, *arguments]
     fork_only = not (afresh or surroundings.prefix or surroundings.environ) and is_safe_to_fork()
     return subprocess.Popen(
         command,

@@ -13,10 +13,9 @@ from nodes.process.preloading import import_and_freeze
 
 if TYPE_CHECKING:
     from es.log.snapshot import Projection
-    from nodes.replication.application import Application
     from nodes.transport.authorization import RolePermissions
 
-_ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process")
+_ROOMS_MODULES = ("nodes.rooms.server.process", "nodes.rooms.faculty.process", "ops.config.catalog_file")
 
 
 def principal_kinds(config: ClusterConfig) -> Kinds:
@@ -44,9 +43,14 @@ def process_principals(config: ClusterConfig) -> Sequence[Principal]:
 
 def create_empty_projections(config: ClusterConfig) -> Sequence[Projection]:
     """Return an empty instance of each projection (state derived from the log) that the servers save in snapshots."""
-    processes = import_module("nodes.chat.process" if config.application == CHAT else "nodes.rooms.server.process")
-    application: Application = processes.application(config, config.servers[0])
-    return application.projections()
+    if config.application == CHAT:
+        from nodes.chat.process import application as chat_application
+
+        return chat_application(config, config.servers[0]).projections()
+    from nodes.rooms.server.process import application
+    from ops.config.catalog_file import configured_catalog
+
+    return application(config, config.servers[0], configured_catalog(config)).projections()
 
 
 def listener_access_rules(config: ClusterConfig) -> RolePermissions:
@@ -60,7 +64,7 @@ def listener_access_rules(config: ClusterConfig) -> RolePermissions:
 def preload_process_modules(config: ClusterConfig) -> None:
     """Preload the modules of the cluster's processes, so that forked children do not have to import them."""
     modules = ("nodes.chat.process",) if config.application == CHAT else _ROOMS_MODULES
-    for module in ("structlog", "ops.cluster.process_commands", "nodes.replication.witness", *modules):
+    for module in ("structlog", "ops.commands.cluster.process_commands", "nodes.replication.witness", *modules):
         import_and_freeze(module)
 
 

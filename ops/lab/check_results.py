@@ -8,7 +8,8 @@ from typing import Any
 
 import click
 
-from ops.terminal.output import JSON, print_json
+from ops.commands.terminal.output import print_json
+from ops.text.output_formats import JSON
 
 
 @dataclass(slots=True, frozen=True)

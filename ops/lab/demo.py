@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import secrets
 import shlex
 import shutil
@@ -9,19 +10,25 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import count
+from itertools import chain, count, zip_longest
 from pathlib import Path
 from typing import Any
 
 import click
 
-from nodes.config.cluster import BOTH
+from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.program_client import random_request
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
+from ops.commands.terminal.exit_codes import OK
+from ops.commands.terminal.output import output_option, print_json, print_table
+from ops.commands.terminal.streams import report_outcome_if_stdout_fails
+from ops.commands.terminal.wrapping import echo
+from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.directory import prepare_cluster
+from ops.errors import INTEGRITY, UNREACHABLE, ErrorKind, OperationError
 from ops.lab.consistency_check import are_servers_converged, poll_until
-from ops.lab.reference_load import generate_reference_load
 from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, open_load_driver
 from ops.lab.report.translations import LANGUAGES
 from ops.lab.scenarios.cases import SCENARIOS
@@ -29,11 +36,7 @@ from ops.lab.scenarios.runner import run_scenario
 from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
 from ops.log.audit import find_rule_violations, first_differing_seq
 from ops.log.reader import open_log_readonly
-from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
-from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
-from ops.terminal.streams import report_outcome_if_stdout_fails
-from ops.terminal.wrapping import echo
+from ops.text.output_formats import JSON, TABLE
 from projections.rooms.history.latency import FinalReply
 
 SETTLED_WITHIN_S = 10.0
@@ -118,7 +121,7 @@ def _run_reference_load(seed: int | None, directory: Path | None, output: str) -
             for line in _summary_lines(summary, outcome):
                 echo(line)
     if exit_code != OK:
-        raise CommandExit(outcome, exit_code)
+        raise OperationError(outcome, ErrorKind(exit_code))
     click.echo(f"to see these rooms in a browser: {_format_up_command(cluster_dir)}", err=True)
 
 
@@ -226,3 +229,13 @@ def _faculty_rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
             "mobile": sum(len(allocation.mobile) for allocation in granted_allocations),
             "avg ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
         }
+
+
+def generate_reference_load(config: ClusterConfig, seed: int) -> list[RequestToSend]:
+    """Generate one request per program, for 7 to 10 classrooms and 2 to 4 labs, interleaving the faculties."""
+    rng = random.Random(seed)
+    by_faculty = [
+        [RequestToSend(faculty, random_request(rng, name)) for name in faculty.programs.values()]
+        for faculty in config.faculties
+    ]
+    return [request for request in chain.from_iterable(zip_longest(*by_faculty)) if request is not None]

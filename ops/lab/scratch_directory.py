@@ -18,8 +18,8 @@ import click
 from nodes.config.cluster import BASE_PORTS, HOST
 from ops.cluster.launcher import ignore_interrupts
 from ops.config.directory import is_cluster_directory
+from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.lab.check_results import UnsupportedHost
-from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 
 BASE_PORTS_TRIED: Final = range(20_000, 32_000, BASE_PORTS)
 """The candidate base ports, all below the kernel's ephemeral port range."""
@@ -63,7 +63,7 @@ def new_cluster_directory(purpose: str, requested_path: Path | None, *, keep: bo
     if requested_path is not None:
         if is_cluster_directory(requested_path.absolute()):
             message = f"{requested_path} already contains a cluster: give the {purpose} a new directory"
-            raise CommandExit(message, REFUSED)
+            raise OperationError(message, REFUSED)
         yield requested_path.absolute()
         return
     with scratch_directory(purpose) as scratch:
@@ -72,7 +72,7 @@ def new_cluster_directory(purpose: str, requested_path: Path | None, *, keep: bo
 
 
 def find_free_base_port(ports: int = BASE_PORTS) -> int:
-    """Return the first port of a range of `ports` free ports, or raise `CommandExit` if there is none.
+    """Return the first port of a range of `ports` free ports, or raise `OperationError` if there is none.
 
     Concurrent processes get different ranges as long as enough are available.
     """
@@ -84,7 +84,7 @@ def find_free_base_port(ports: int = BASE_PORTS) -> int:
     for base in bases:
         if all(map(_is_port_free, range(base, base + ports))):
             return base
-    raise CommandExit(
+    raise OperationError(
         f"could not find {ports} consecutive free ports between {BASE_PORTS_TRIED[0]} and 32000", UNREACHABLE
     )
 

@@ -17,12 +17,12 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import CHAT
-from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command, grafana_prerequisites
+from ops.commands.cluster.prometheus import GRAFANA_URL, grafana_command, grafana_prerequisites
+from ops.commands.terminal.wrapping import echo, terminal_width
+from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.machines import ClusterMachine
-from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.output import format_count
-from ops.terminal.time_zone import local_datetime
-from ops.terminal.wrapping import echo, terminal_width
+from ops.config.time_zone import local_datetime
+from ops.text.formatting import format_count
 
 INDENT: Final = "  "
 

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from ops.cluster.status_polling import Plain
 from ops.launch.status_subscription import POLL_INTERVAL_S
-from ops.terminal.output import printable_text
+from ops.text.formatting import printable_text
 
 OUTAGE_REPORTED_AFTER_S: Final = 5.0
 """Longer than a failover takes with any timing profile."""

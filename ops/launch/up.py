@@ -18,16 +18,22 @@ from nodes.config.file import unused_profile_warning
 from nodes.keys.public_keys import KeysError
 from nodes.process.parent_death import die_with_parent
 from nodes.process.service import is_journal
-from nodes.rooms.catalog_file import cell_format_note, describe_reserved_rooms_column, format_catalog_csv
 from nodes.rooms.principals import OPERATOR
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
-from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
-from ops.cluster.prometheus.command import PROGRAM, find_prometheus, is_ready, prometheus_url
-from ops.cluster.prometheus.gateway_command import exposed_metrics_warning
+from ops.cluster.listen_address import IpAddress, is_exposed
 from ops.cluster.sign_in_codes import sign_in_link_command
 from ops.cluster.status_polling import fetch_cluster_status as observe_cluster
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import READY_POLL_S
+from ops.commands.cluster.listen_option import listen_option
+from ops.commands.cluster.metrics import exposed_metrics_warning
+from ops.commands.cluster.prometheus import PROGRAM, find_prometheus, is_ready, prometheus_url
+from ops.commands.rooms.options.import_files import load_faculty_names, room_list_options
+from ops.commands.terminal.exit_codes import StdoutWriteFailed
+from ops.commands.terminal.options import FILE_THERE, directory_option, parent_option
+from ops.commands.terminal.output import output_option, print_json
+from ops.commands.web.command import create_sign_in_link, exposed_web_warning
+from ops.config.catalog_file import cell_format_note, describe_reserved_rooms_column, format_catalog_csv
 from ops.config.directory import (
     config_in_force,
     config_path,
@@ -37,17 +43,15 @@ from ops.config.directory import (
 )
 from ops.config.machines import machine_of_directory
 from ops.config.sample_faculties import is_sample_faculty
+from ops.config.time_zone import set_display_zone, set_logged_zone
 from ops.config.web_address import local_web_interface
+from ops.errors import OperationError
 from ops.launch.console import print_ready_cluster, print_started_machine, warn
 from ops.launch.event_monitor import EventMonitor
-from ops.rooms.options.import_files import load_faculty_names, room_list_options
-from ops.services.logged_settings import fetch_logged_settings, ignored_term_warning
+from ops.services.logged_settings import describe_keys_ended_by_activation, fetch_logged_settings
 from ops.services.server_requests import send_directory_change
-from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
-from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_option
-from ops.terminal.output import JSON, TABLE, output_option, print_json, printable_text
-from ops.terminal.time_zone import set_display_zone
-from ops.web.command import create_sign_in_link, exposed_web_warning
+from ops.text.formatting import printable_text
+from ops.text.output_formats import JSON, TABLE
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 
@@ -197,7 +201,7 @@ def up(
             cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart, web=has_web
         )
         if config.application == ROOMS:
-            _adopt_logged_settings(config, directory, may_activate=machine is None)
+            _adopt_logged_settings(config, may_activate=machine is None)
             cluster.ready["term"] = _term_status(config)
         if has_web:
             start_web(cluster, directory, web_listen, keep_waiting=restart)
@@ -240,7 +244,10 @@ def _prepare_cluster_with_rooms(
     """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
     if file is None:
         return prepare_cluster(directory, faculties=faculties, **options)
-    from ops.rooms.terms.initial_rooms import read_initial_rooms, require_same_rooms  # reading files is slow to import
+    from ops.commands.rooms.terms.initial_rooms import (  # reading files is slow to import
+        read_initial_rooms,
+        require_same_rooms,
+    )
 
     room_import = read_initial_rooms(file, read_options, load_faculty_names(directory, number=faculties), quiet=quiet)
     config = prepare_cluster(directory, faculties=faculties, rooms=format_catalog_csv(room_import.rooms), **options)
@@ -291,21 +298,22 @@ def _start_optional_services(
         start_metrics_gateway(cluster, directory, metrics_address, chat=chat)
 
 
-def _adopt_logged_settings(config: ClusterConfig, directory: Path, *, may_activate: bool) -> None:
-    """Warn of settings that the log overrides, and activate an upgraded cluster whose processes all run here."""
+def _adopt_logged_settings(config: ClusterConfig, *, may_activate: bool) -> None:
+    """Apply the settings in the log, and activate an upgraded cluster whose processes all run here."""
     settings = fetch_logged_settings(config)
     if settings is None:
         return
     config.set_logged_settings(settings)
-    if warning := ignored_term_warning(config, pasteable_option("--dir", directory)):
-        warn(warning)
+    set_logged_zone(settings.time_zone)
     for faculty in config.faculties:
         if (name := settings.faculties.get(faculty.id, faculty.name)) != faculty.name:
             warn(printable_text(f"warning: faculty {faculty.id} was added as {name}; give {faculty.name} another id"))
     if may_activate and settings.format_level < NEWEST_LEVEL:
+        for warning in describe_keys_ended_by_activation(config):
+            warn(warning)
         try:
             send_directory_change(config, FormatLevelRaised(NEWEST_LEVEL), OPERATOR, "activate the cluster")
-        except (CommandExit, KeysError) as error:
+        except (OperationError, KeysError) as error:
             warn(f"{error}; run `aulario upgrade finish`")
 
 
@@ -418,7 +426,7 @@ def supervise(
 ) -> None:
     """Supervise the processes until Ctrl-C, and call `on_turn` several times a second.
 
-    If all processes exit permanently, raise CommandExit with the last exit code.
+    If all processes exit permanently, raise OperationError with the last exit code.
     """
     supervisor = cluster.supervisor
     refused: list[str] = []
@@ -431,7 +439,7 @@ def supervise(
         for name in exited:
             _report_exit(cluster, name, restart=restart)
         if exited and supervisor.have_all_exited(restarts=restart):
-            raise CommandExit("every process of the cluster has ended", supervisor.exit_error(exited[-1]).exit_code)
+            raise OperationError("every process of the cluster has ended", supervisor.exit_error(exited[-1]).kind)
         if restart:
             previously_refused, refused = refused, supervisor.restart_due_processes()
             for message in refused:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing
@@ -20,14 +21,16 @@ from nodes.rooms.client.direct import DirectClient
 from nodes.rooms.key_provisioning import web_principals
 from nodes.rooms.principals import Principal
 from ops.cluster.status_polling import fetch_status, urls_by_process_name
+from ops.commands.rooms.operator_requests import as_option
+from ops.commands.terminal.confirmation import ask_confirmation
+from ops.commands.terminal.options import cluster_options
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
 from ops.config.local_servers import has_local_address
 from ops.config.web_address import local_web_interface
-from ops.rooms.operator_requests import as_option
-from ops.services.logged_settings import fetch_logged_settings
+from ops.errors import REFUSED, UNREACHABLE, USAGE, OperationError
+from ops.services.logged_settings import describe_keys_ended_by_activation, fetch_logged_settings
 from ops.services.server_requests import send_directory_change
-from ops.terminal.exit_codes import REFUSED, UNREACHABLE, USAGE, CommandExit
-from ops.terminal.options import ClusterOptions, cluster_options
-from ops.terminal.wrapping import echo
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, NEWEST_LEVEL
 
@@ -58,6 +61,8 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
     Run it on a server's machine. It creates the key of that machine's web interface, and stops if the other servers do
     not allow that key yet. It is safe to repeat, and on another server's machine it then only creates the key.
 
+    It first names any revoked key that a server still allows, and on a terminal asks before it ends those keys.
+
     Exit status 0 if the cluster is activated, 1 if a step is missing, 3 if a server was not reached.
 
     \b
@@ -66,7 +71,7 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
     """
     config = cluster.load_configuration()
     if config.application != ROOMS:
-        raise CommandExit("a messenger needs no activation", USAGE)
+        raise OperationError("a messenger needs no activation", USAGE)
     if not no_version_check:
         _require_current_versions(config)
     settings = fetch_logged_settings(config)
@@ -79,8 +84,12 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
             problems += _check_remote_web_keys(config, local_names)
         if problems:
             outcome = "this machine's web interface is not ready" if was_active else "the cluster was not activated"
-            raise CommandExit(f"{outcome}: {'; '.join(problems)}", REFUSED)
+            raise OperationError(f"{outcome}: {'; '.join(problems)}", REFUSED)
     if not was_active:
+        if warnings := describe_keys_ended_by_activation(config):
+            for warning in warnings:
+                echo(warning, err=True)
+            ask_confirmation("Activate the cluster now?", yes=not sys.stdin.isatty())
         send_directory_change(config, FormatLevelRaised(NEWEST_LEVEL), principal, "activate the cluster")
     click.echo("The cluster was already activated." if was_active else "The cluster is activated.")
     for owner in (
@@ -90,7 +99,7 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
 
 
 def _require_current_versions(config: ClusterConfig) -> None:
-    """Raise CommandExit if a server does not respond, or any process runs another version."""
+    """Raise OperationError if a server does not respond, or any process runs another version."""
     urls = urls_by_process_name(config) | {
         f"web-{interface.name}": interface.http for interface in web_interfaces(config)
     }
@@ -99,7 +108,7 @@ def _require_current_versions(config: ClusterConfig) -> None:
         if statuses[f"server-{server.name}"] is None:
             problem = f"could not check the version of server {server.name} at {server.http}"
             remedy = "start it or, if it runs this version but is unreachable over HTTP, add --no-version-check"
-            raise CommandExit(f"{problem}; {remedy}", UNREACHABLE)
+            raise OperationError(f"{problem}; {remedy}", UNREACHABLE)
     outdated = [name for name, status in statuses.items() if status is not None and status.get("version") != version()]
     # An older web interface has no status port, so it can be found only on this machine.
     pages_status = fetch_status(local_web_interface(config).url)
@@ -107,7 +116,7 @@ def _require_current_versions(config: ClusterConfig) -> None:
         outdated.append("the web interface")
     if outdated:
         problem = f"not running version {version()}: {', '.join(outdated)}"
-        raise CommandExit(f"{problem}; upgrade and restart them, then run this command again", REFUSED)
+        raise OperationError(f"{problem}; upgrade and restart them, then run this command again", REFUSED)
     if unchecked := [name for name, status in statuses.items() if status is None]:
         problem = f"could not check the version of {', '.join(unchecked)}"
         echo(f"note: {problem}; upgrade and restart any of them that runs an older release", err=True)

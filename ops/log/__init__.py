@@ -1,1 +1,1 @@
-"""Commands that read logs: show, follow, verify, audit."""
+"""Read, follow, verify and audit logs."""

@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 
 from es.log.base import EventLog
 from es.log.lmdb_log import log_damaged_error
-from ops.terminal.exit_codes import REFUSED, CommandExit
+from ops.errors import REFUSED, OperationError
 
 LOG: Final = "log"
 ROOMS: Final = "rooms.csv"
@@ -55,11 +55,11 @@ def find_backup_of_log(data_dir: Path) -> Path | None:
 
 
 def read_completion_marker(backup: Path) -> BackupCompletionMarker:
-    """Read a backup's completion marker. Raise CommandExit if no backup to this directory has finished."""
+    """Read a backup's completion marker. Raise OperationError if no backup to this directory has finished."""
     try:
         return BackupCompletionMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
     except (FileNotFoundError, ValueError, TypeError):
-        raise CommandExit(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
+        raise OperationError(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
 
 
 def read_backup_time(data_dir: Path) -> int | None:

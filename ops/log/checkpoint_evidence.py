@@ -94,7 +94,7 @@ def collect_checkpoint_evidence(
     """Collect all checkpoints on this machine for the log in `data`.
 
     Call this before reading the log, which may grow meanwhile. If `data` belongs to a server in `config`, include the
-    checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise CommandExit if a
+    checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise OperationError if a
     file in `against` contains no checkpoints.
     """
     collected_evidence = CheckpointEvidence()

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from es.errors import RemoteProtocolError
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, decode, encode, is_signed_by
 from nodes.config.text_encoding import decode_lines, error_line_number
-from ops.terminal.exit_codes import USAGE, CommandExit
+from ops.errors import USAGE, OperationError
 
 FILE_BYTES_MAX: Final = 16 << 20
 _FIELDS: Final = (*Checkpoint._fields, "signature")
@@ -43,19 +43,19 @@ def checkpoint_to_json(signed_checkpoint: SignedCheckpoint, key: bytes | None) -
 
 
 def read_saved_checkpoints(path: Path) -> list[SavedCheckpoint]:
-    """Read the checkpoints in a file, one per line. Raise CommandExit with the number of the first invalid line."""
+    """Read the checkpoints in a file, one per line. Raise OperationError with the number of the first invalid line."""
     try:
         with path.open("rb") as file:
             lines = decode_lines(file.read(FILE_BYTES_MAX))
     except OSError as error:
-        raise CommandExit(f"{path}: {error.strerror}", USAGE) from None
+        raise OperationError(f"{path}: {error.strerror}", USAGE) from None
     except UnicodeDecodeError as error:
-        raise CommandExit(f"{path}: line {error_line_number(error)}: not UTF-8", USAGE) from None
+        raise OperationError(f"{path}: line {error_line_number(error)}: not UTF-8", USAGE) from None
     checkpoints = [
         _parse_checkpoint_line(path, number, line) for number, line in enumerate(lines, start=1) if line.strip()
     ]
     if not checkpoints:
-        raise CommandExit(f"{path} holds no checkpoint", USAGE)
+        raise OperationError(f"{path} holds no checkpoint", USAGE)
     return checkpoints
 
 
@@ -69,4 +69,4 @@ def _parse_checkpoint_line(path: Path, number: int, line: str) -> SavedCheckpoin
         key = json_object.get("key")
         return SavedCheckpoint(signed_checkpoint, None if key is None else bytes.fromhex(key))
     except (ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError):
-        raise CommandExit(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None
+        raise OperationError(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None

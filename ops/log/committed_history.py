@@ -10,6 +10,8 @@ from typing import TypeVar
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import Receipt
+from ops.config.cluster_options import ClusterOptions
+from ops.errors import OperationError
 from ops.log.commit_points import CommittedEvent
 from ops.log.log_source import (
     LogOutdated,
@@ -17,9 +19,7 @@ from ops.log.log_source import (
     choose_current_log,
     wait_for_event,
 )
-from ops.log.most_recent_log import query_longest_log
-from ops.terminal.exit_codes import CommandExit
-from ops.terminal.options import ClusterOptions
+from ops.log.most_recent_log import query_log, select_log_source
 from projections.rooms.history.store import RequestHistory
 
 _Result = TypeVar("_Result")
@@ -40,6 +40,7 @@ def read_once_committed(
         return source
 
     try:
-        return query_longest_log(cluster, RequestHistory(), read, quiet=True, choose=choose_or_fail)
-    except (CommandExit, LogError, LogOutdated, OSError):
+        with select_log_source(cluster, choose_or_fail) as source:
+            return query_log(cluster, source, RequestHistory(), read)
+    except (OperationError, LogError, LogOutdated, OSError):
         return None

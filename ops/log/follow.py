@@ -11,9 +11,9 @@ from es.errors import LogMissing, WrongCluster
 from es.log.base import EMPTY, LogHead
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import DATA_FILE, LmdbLog
+from ops.errors import INTEGRITY, OperationError
 from ops.log.commit_points import CommittedEvent, commit_points
 from ops.log.reader import committed_batches
-from ops.terminal.exit_codes import INTEGRITY, CommandExit
 
 GONE_MAX_S = 60.0
 """How long to wait for a replacement after the log file disappears."""
@@ -52,19 +52,20 @@ class LogTailer:
         The time only detects a file that was overwritten in place. It changes before a commit is readable.
         """
         self._log_identity = self._log.identity
+        self._changed_at_s = clock()
 
     def read_new_batches(self) -> Iterator[Batch]:
         """Yield the batches committed since the last call, or all batches on the first call.
 
         Raise LogMissing if the log is missing for GONE_MAX_S, WrongCluster if its replacement belongs to another
-        cluster or server, CommandExit if the replacement has a different history, or LogError.
+        cluster or server, OperationError if the replacement has a different history, or LogError.
         """
         file, written_ns = _log_file_id_and_mtime(self._data_dir)
         if self._log is not None:  # even if its file was removed
             version = written_ns, self._log.last_transaction_id(), self.known_committed
             if version != self._file_state_at_last_read:
                 yield from self._read_unread_batches(self._log)
-                self._file_state_at_last_read = version
+                self._file_state_at_last_read, self._changed_at_s = version, self._clock()
         if file is None:
             self._on_log_missing()
             return
@@ -76,6 +77,13 @@ class LogTailer:
         """Return the sequence number of the last committed event, or 0 while the log is missing."""
         receipts = [self.known_committed] if self.known_committed else []
         return 0 if self._log is None else commit_points([self._log], receipts)[0]
+
+    def recent_uncommitted_seq(self, within_s: float) -> int:
+        """Return the log's last event if it has not been yielded and the log has just changed, or else 0."""
+        if self._log is None or self._clock() - self._changed_at_s > within_s:
+            return 0
+        seq = self._log.head().seq
+        return seq if seq > self._last_read_head.seq else 0
 
     def close(self) -> None:
         """Close the log."""
@@ -90,7 +98,7 @@ class LogTailer:
             if last is None:
                 return  # the new log does not have that batch yet
             if head_of(last) != self._last_read_head:
-                raise CommandExit(
+                raise OperationError(
                     f"the log in {self._data_dir} has a different history than the one followed up to seq "
                     f"{self._last_read_head.seq}",
                     INTEGRITY,

@@ -1,42 +1,39 @@
-"""Internal: keep the request history while a command runs, so that a later query applies only the new events."""
+"""Internal: keep the request history between queries, so that a later query applies only the new events."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from typing import Final
-
-import click
+from typing import Any, Final
 
 from es.codec import Batch
 from es.log.snapshot import Snapshot
 from nodes.process.preloading import freezing_new_objects
 from ops.log.log_source import LogSource
-from ops.log.reader import apply_updates, last_seq_to_read, open_log_readonly, read_updates
+from ops.log.reader import apply_updates, last_seq_to_read, open_log_readonly, read_updates, use_zone_of_history
 from ops.log.subprocess_reader import iterate_in_child_process
 from projections.rooms.history.store import RequestHistory
 
-_CONTEXT_KEY: Final = "aulario.history"
+_CACHE_KEY: Final = "history"
 
 
 class _HistoryDiverged(Exception):
     """The log does not continue the kept history, for example because it is another server's and lags behind."""
 
 
-def load_history(source: LogSource) -> RequestHistory:
-    """Return the command's history, brought up to date with this log. Only a child process opens the log."""
-    context = click.get_current_context(silent=True)
-    kept = {} if context is None else context.meta
+def load_history(source: LogSource, kept: dict[str, Any]) -> RequestHistory:
+    """Return the history in `kept`, brought up to date with this log. Only a child process opens the log."""
     # It is removed first, so that a failure leaves no half-updated history behind.
-    history: RequestHistory = kept.pop(_CONTEXT_KEY, None) or RequestHistory()
+    history: RequestHistory = kept.pop(_CACHE_KEY, None) or RequestHistory()
     try:
         with freezing_new_objects():
             apply_updates(
                 history, iterate_in_child_process(source.data_dir, partial(_read_missing_events, source, history))
             )
     except _HistoryDiverged:
-        return load_history(source)
-    kept[_CONTEXT_KEY] = history
+        return load_history(source, kept)
+    kept[_CACHE_KEY] = history
+    use_zone_of_history(history)
     return history
 
 

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from es.log.directory_lock import lock_holder_pid
+from ops.config.time_zone import zone_name
 from ops.log.backup_directory import find_backup_of_log, read_backup_time
 from ops.log.log_point import TimePoint
 from ops.log.reader import last_seq_to_read, open_log_readonly
-from ops.terminal.output import format_timestamp
-from ops.terminal.time_zone import zone_name
+from ops.text.formatting import format_timestamp
 
 
 def describe_backup_time(data_dir: Path) -> str | None:

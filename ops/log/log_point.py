@@ -5,15 +5,13 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
-
-import click
 
 from es.errors import LogDamaged
 from es.log.base import EventLog
-from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.time_zone import assume_display_zone, zone_name
+from ops.config.time_zone import assume_display_zone, zone_name
+from ops.errors import USAGE, OperationError
 
 _TIME: Final = re.compile(
     r"(?P<date>\d{4}-\d\d-\d\d)"
@@ -33,7 +31,7 @@ class SequencePoint(NamedTuple):
 
     def resolve_seq(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
         if self.seq > commit_seq:
-            raise CommandExit(f"there is no event {self.seq}: the log is committed up to seq {commit_seq}", USAGE)
+            raise OperationError(f"there is no event {self.seq}: the log is committed up to seq {commit_seq}", USAGE)
         return self.seq
 
 
@@ -53,7 +51,7 @@ class TimePoint(NamedTuple):
             limit = time if start else assume_display_zone(self.time + _DAY)
         elif time.utcoffset() != assume_display_zone(self.time.replace(fold=1)).utcoffset():
             zone = self.time.tzinfo or zone_name()
-            raise CommandExit(
+            raise OperationError(
                 f"{self.time:%Y-%m-%d %H:%M} is skipped or repeated by a clock change in {zone}; "
                 f"add a UTC offset, as in {time.isoformat(timespec='minutes')}",
                 USAGE,
@@ -85,35 +83,24 @@ class TimePoint(NamedTuple):
 LogPoint = SequencePoint | TimePoint
 
 
-class _LogPointType(click.types.StringParamType):
-    name = "SEQ|TIME"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        text = value.strip()
-        if re.fullmatch(r"[0-9]{1,20}", text):
-            return SequencePoint(int(text))
-        match = _TIME.fullmatch(text)
-        if match is None or (match["offset"] and match["zone"]):
-            self.fail(f"{_EXPECTED}, not {value!r}", param, ctx)
-        clock = f"{match['minutes'] or '00:00':0>5}{match['seconds'] or ''}{(match['offset'] or '').upper()}"
-        try:
-            time = datetime.fromisoformat(f"{match['date']}T{clock}")
-            if match["zone"]:
-                time = time.replace(tzinfo=ZoneInfo(match["zone"]))
-        except ZoneInfoNotFoundError:
-            self.fail(f"unknown time zone {match['zone']!r}", param, ctx)
-        except ValueError as error:
-            self.fail(f"{value!r} is not a valid time: {error}", param, ctx)
-        if not 1970 <= time.year < 9999:
-            self.fail(f"the year {time.year} is out of range", param, ctx)
-        units = {"fraction": _MICROSECOND, "seconds": timedelta(seconds=1), "minutes": timedelta(minutes=1)}
-        return TimePoint(time, next((length for unit, length in units.items() if match[unit]), _DAY))
-
-
-LOG_POINT: Final = _LogPointType()
-
-at_option = click.option(
-    "--at",
-    type=LOG_POINT,
-    help="Show the state after this event, or at the end of this day, minute or second: '2026-08-03 14:30'.",
-)
+def parse_log_point(value: str) -> LogPoint:
+    """Parse a sequence number or a time. Raise ValueError."""
+    text = value.strip()
+    if re.fullmatch(r"[0-9]{1,20}", text):
+        return SequencePoint(int(text))
+    match = _TIME.fullmatch(text)
+    if match is None or (match["offset"] and match["zone"]):
+        raise ValueError(f"{_EXPECTED}, not {value!r}")
+    clock = f"{match['minutes'] or '00:00':0>5}{match['seconds'] or ''}{(match['offset'] or '').upper()}"
+    try:
+        time = datetime.fromisoformat(f"{match['date']}T{clock}")
+        if match["zone"]:
+            time = time.replace(tzinfo=ZoneInfo(match["zone"]))
+    except ZoneInfoNotFoundError:
+        raise ValueError(f"unknown time zone {match['zone']!r}") from None
+    except ValueError as error:
+        raise ValueError(f"{value!r} is not a valid time: {error}") from None
+    if not 1970 <= time.year < 9999:
+        raise ValueError(f"the year {time.year} is out of range")
+    units = {"fraction": _MICROSECOND, "seconds": timedelta(seconds=1), "minutes": timedelta(minutes=1)}
+    return TimePoint(time, next((length for unit, length in units.items() if match[unit]), _DAY))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -13,18 +12,14 @@ from es.log.directory_lock import is_unlocked
 from nodes.config.cluster import ROOMS, ClusterConfig
 from nodes.config.web_interfaces import spans_machines
 from ops.log.commit_points import CommittedEvent
-from ops.log.log_coverage import incomplete_log_warning
-from ops.log.log_point import LogPoint, TimePoint
 from ops.log.reader import exclude_unused_log_copies, read_commit_points
-from ops.terminal.output import format_count, format_timestamp
-from ops.terminal.time_zone import zone_name
-from ops.terminal.wrapping import echo, terminal_width
+from ops.text.formatting import format_count
 
 POLL_S: Final = 0.02
 
 
 class LogOutdated(EsError):
-    """The log may lack confirmed events. It is no LogError or CommandExit, which callers take for a missing log."""
+    """The log may lack confirmed events. It is no LogError or OperationError, which callers take for a missing log."""
 
     code = "LOG_OUTDATED"
 
@@ -51,10 +46,6 @@ class LogSource(NamedTuple):
         """The number of events that the log is known to lack."""
         return 0 if self.position is None else max(self.position.seq - self.replicated_seq, 0)
 
-    def warn_if_outdated(self) -> None:
-        if self.why_outdated:
-            echo(f"warning: the log on this machine may be outdated: {self.why_outdated}", err=True)
-
     def require_current(self) -> None:
         """Raise LogOutdated if the log may lack confirmed events."""
         if self.why_outdated:
@@ -62,26 +53,6 @@ class LogSource(NamedTuple):
                 f"the log on this machine may be outdated: {self.why_outdated}; nothing was changed. "
                 "Check the cluster with aulario status, or run the command on the primary's machine"
             )
-
-    def describe(self, seq: int, ts_us: int | None) -> str:
-        """Return the line that tells users which log was read, and up to which event."""
-        position = "before its first event" if ts_us is None else f"up to {format_log_position(seq, ts_us)}"
-        path = self.data_dir
-        if terminal_width(err=True) is not None:
-            with suppress(ValueError, OSError):  # the log is outside the working directory
-                path = path.relative_to(Path.cwd())
-        return f"from the log in {path}, {position}{'; ' if self.note else ''}{self.note}"
-
-    def warn_if_beyond_end(self, point: LogPoint | None, *, start: bool = False) -> None:
-        """Print a warning if `point` is a time for which the log may lack events. Call this in a child process."""
-        if not isinstance(point, TimePoint) or self.why_outdated:  # an outdated log has its own warning
-            return
-        if warning := incomplete_log_warning(self.data_dir, self.replicated_seq, self.replicas, point, start=start):
-            echo(f"warning: {warning}", err=True)
-
-
-def format_log_position(seq: int, ts_us: int) -> str:
-    return f"seq {seq}, {format_timestamp(ts_us)} {zone_name()}"
 
 
 def choose_longest_log(

@@ -10,5 +10,10 @@ def logged_settings_from_history(history: RequestHistory) -> LoggedSettings:
     directory = history.directory
     terms_with_rules = tuple(term for term in history.terms if history.rules(term) is not None)
     return LoggedSettings(
-        directory.is_active, directory.current_term, dict(directory.faculties), directory.format_level, terms_with_rules
+        is_active=directory.is_active,
+        term=directory.current_term,
+        faculties=dict(directory.faculties),
+        format_level=directory.format_level,
+        terms_with_rules=terms_with_rules,
+        time_zone=directory.time_zone,
     )

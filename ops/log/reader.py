@@ -10,9 +10,7 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any, TypeVar
-
-import click
+from typing import Final, TypeVar
 
 from es.codec import Batch
 from es.errors import LogDamaged, LogMissing
@@ -22,45 +20,38 @@ from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.directory import config_in_force, config_path
 from ops.config.local_servers import remote_host_of_unused_copy
+from ops.config.time_zone import initial_zone, set_display_zone, set_logged_zone
+from ops.errors import UNREACHABLE, USAGE, OperationError
 from ops.log.backup_directory import LOG, check_backup_is_complete, find_backup_of_log, is_backup
 from ops.log.commit_points import CommittedEvent, commit_points
 from ops.log.log_point import LogPoint
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
-from ops.terminal.time_zone import display_zone, set_display_zone
+
+CHUNK_EVENTS: Final = 1_000
+"""A replay is faster if each model applies this many events in turn, because it stays in the processor's caches."""
 
 _Projection = TypeVar("_Projection", bound=Projection)
 
 
-class LogDirectory(click.Path):
-    """A click parameter that accepts a data directory or a backup, and converts it to the log's directory.
+def resolve_log_directory(path: Path) -> Path:
+    """Return the log's directory in a data directory or a backup, and display times in its cluster's zone.
 
-    A directory without a log is a usage error, unless it belongs to a server or a backup. In that case the log was
-    lost, and LogMissing is raised.
+    Raise LogMissing if the directory belongs to a server or a backup but its log was lost, or else OperationError.
     """
-
-    def __init__(self) -> None:
-        super().__init__(exists=True, file_okay=False, path_type=Path)
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        try:
-            path = Path(os.fsdecode(super().convert(value, param, ctx)))
-        except click.BadParameter:
-            if value:
-                _raise_if_log_lost(Path(os.fsdecode(value)))
-            raise
-        if is_backup(path):
-            path /= LOG
-        if not has_log(path):
-            _raise_if_log_lost(path)
-            servers = ", ".join(sorted(str(file.parent) for file in path.glob(f"*/{DATA_FILE}")))
-            self.fail(
-                f"there is no log in {path}{f'; name one of its data directories: {servers}' if servers else ''}",
-                param,
-                ctx,
-            )
-        with suppress(ConfigError):  # a log can be read without a configuration
-            set_display_zone(config.time_zone if (config := load_parent_config(path)) else None)
-        return path
+    if os.path.isdir(path) and not os.access(path, os.R_OK):
+        raise OperationError(f"directory {path} is not readable", USAGE)
+    if os.path.isdir(path) and is_backup(path):
+        path /= LOG
+    if not os.path.isdir(path) or not has_log(path):
+        _raise_if_log_lost(path)
+        if not os.path.isdir(path):
+            problem = "is a file, not a directory" if os.path.exists(path) else "does not exist"
+            raise OperationError(f"{path} {problem}", USAGE)
+        servers = ", ".join(sorted(str(file.parent) for file in path.glob(f"*/{DATA_FILE}")))
+        hint = f"; name one of its data directories: {servers}" if servers else ""
+        raise OperationError(f"there is no log in {path}{hint}", USAGE)
+    with suppress(ConfigError):  # a log can be read without a configuration
+        set_display_zone(config.time_zone if (config := load_parent_config(path)) else None)
+    return path
 
 
 def _raise_if_log_lost(path: Path) -> None:
@@ -71,19 +62,9 @@ def _raise_if_log_lost(path: Path) -> None:
         raise LogMissing(f"there is no log in {path}: the log of this server was lost or never created")
 
 
-LOG_DIRECTORY = LogDirectory()
-
-
 def is_standalone_log(directory: Path) -> bool:
     """Return whether a directory is a backup or a single data directory, rather than a cluster's directory."""
     return is_backup(directory) or (os.path.exists(directory / DATA_FILE) and not config_path(directory).exists())
-
-
-def standalone_log_directory(directory: Path, config_file: Path | None) -> Path | None:
-    """Return the log's directory if `--dir` or `--config` names a backup or a data directory, otherwise None."""
-    path = directory if config_file is None else config_file.parent
-    is_log = is_standalone_log(path) if config_file is None else is_backup(path)
-    return LOG_DIRECTORY.convert(path, None, None) if is_log else None
 
 
 def load_parent_config(data_dir: Path) -> ClusterConfig | None:
@@ -116,7 +97,16 @@ def replay_committed_events(
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
     apply_updates(projection, read_updates(data_dir, projection, held, at))
+    if at is None:
+        use_zone_of_history(projection)
     return projection
+
+
+def use_zone_of_history(projection: Projection) -> None:
+    """Display times in the logged zone, if this read model is a request history that has one."""
+    directory = getattr(projection, "directory", None)
+    if zone := getattr(directory, "time_zone", None):
+        set_logged_zone(zone)
 
 
 def read_updates(
@@ -137,7 +127,7 @@ def read_updates(
 
 def apply_updates(projection: Projection, updates: Iterable[Snapshot | Batch]) -> None:
     if hasattr(projection, "zone"):  # the request history, which is slow to import
-        projection.zone = display_zone()
+        projection.zone = initial_zone()
     for update in updates:
         if isinstance(update, Snapshot):
             restore(projection, update)
@@ -171,6 +161,21 @@ def read_batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Ba
     raise LogDamaged(f"the log is damaged: the event at seq {from_seq} is missing")
 
 
+def group_into_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
+    """Group batches into chunks of about CHUNK_EVENTS events. The batches before any damage are still yielded."""
+    chunk: list[Batch] = []
+    try:
+        for batch in batches:
+            chunk.append(batch)
+            if batch.last_seq - chunk[0].first_seq >= CHUNK_EVENTS:
+                yield chunk
+                chunk = []
+    except LogDamaged:
+        yield chunk
+        raise
+    yield chunk
+
+
 def committed_batches(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = None) -> Iterator[Batch]:
     """Yield the batches from the one containing `from_seq` up to `commit_seq` (default: the log's commit point)."""
     if commit_seq is None:
@@ -182,14 +187,14 @@ def committed_batches(log: LmdbLog, from_seq: int = 1, commit_seq: int | None = 
 
 
 def local_log_directories(config: ClusterConfig) -> list[Path]:
-    """Return the data directories of the server logs on this machine. Raise CommandExit if there are none."""
+    """Return the data directories of the server logs on this machine. Raise OperationError if there are none."""
     return _require_logs([server.data for server in config.servers if has_log(server.data)])
 
 
 def exclude_unused_log_copies(config: ClusterConfig, local_logs: Sequence[Path]) -> list[Path]:
     """Return the logs in `local_logs`, except copies made before their server first ran on another machine.
 
-    Raise LogError, PermissionError, or CommandExit if none remains.
+    Raise LogError, PermissionError, or OperationError if none remains.
     """
     return _require_logs(
         [
@@ -202,7 +207,7 @@ def exclude_unused_log_copies(config: ClusterConfig, local_logs: Sequence[Path])
 
 def _require_logs(logs: list[Path]) -> list[Path]:
     if not logs:
-        raise CommandExit("no log of this cluster is on this machine: run this command on a server", UNREACHABLE)
+        raise OperationError("no log of this cluster is on this machine: run this command on a server", UNREACHABLE)
     return logs
 
 

@@ -8,8 +8,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-import click
-
 from es.codec import Batch
 from es.replication.log_invariants import BrokenRule
 from nodes.config.text_encoding import decode_lines, error_line_number
@@ -26,6 +24,7 @@ from nodes.rooms.wire.schema import (
     TermClosedReply,
     decode_admin_answer,
 )
+from ops.errors import USAGE, OperationError
 from projections.rooms.audit.checker import (
     EVENTS_OF_ENDINGS,
     ObservedAllocation,
@@ -85,7 +84,7 @@ class SavedResults(NamedTuple):
 
 
 def read_saved_results(path: Path) -> SavedResults:
-    """Read a file of results. Raise click.UsageError with the line number if a line is not a result."""
+    """Read a file of results. Raise OperationError with the line number if a line is not a result."""
     observations: list[Seen] = []
     refusals: list[SavedRefusal] = []
     violations: list[BrokenRule] = []
@@ -93,7 +92,7 @@ def read_saved_results(path: Path) -> SavedResults:
     try:
         lines = decode_lines(path.read_bytes())
     except UnicodeDecodeError as error:
-        raise click.UsageError(f"{path}, line {error_line_number(error)}: not UTF-8") from None
+        raise OperationError(f"{path}, line {error_line_number(error)}: not UTF-8", USAGE) from None
     for number, line in enumerate(lines, 1):
         if not line.strip():
             continue
@@ -109,10 +108,10 @@ def read_saved_results(path: Path) -> SavedResults:
                 continue
         except _MissingFacultyId:
             problem = "this result lacks faculty_id: add the id of the faculty that returned it to the line"
-            raise click.UsageError(f"{path}, line {number}: {problem}") from None
+            raise OperationError(f"{path}, line {number}: {problem}", USAGE) from None
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
             problem = "not a result of aulario request, release or term close -o json"
-            raise click.UsageError(f"{path}, line {number}: {problem}") from None
+            raise OperationError(f"{path}, line {number}: {problem}", USAGE) from None
         observations.append(answer)
         if any(fields.get(count, length) != length for count, length in _expected_room_counts(fields).items()):
             violations.append(BrokenRule(answer.seq, RECEIPT, f"{describe_observation(answer)} with wrong room counts"))

@@ -14,14 +14,12 @@ from pathlib import Path
 from traceback import format_exception
 from typing import Any, Final, Generic, TypeVar
 
-import click
-
 from es.errors import LogDamaged
 from es.log.lmdb_log import has_log
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.clients.interrupts import defer_interrupts
+from ops.errors import ChildTerminated
 from ops.log.child_process import ForkedChild, Send, SpawnedChild
-from ops.terminal.exit_codes import INTERRUPTED
 
 CORRUPTION_SIGNALS: Final = (signal.SIGBUS, signal.SIGABRT, signal.SIGSEGV)
 TERMINATION_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
@@ -31,8 +29,8 @@ _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
 
 
-class SubprocessKilled(Exception):
-    """The child was terminated for a reason unrelated to the log. `exit_code` is the status a shell would report."""
+class SubprocessKilled(ChildTerminated):
+    """The child was terminated for a reason unrelated to the log."""
 
     def __init__(self, path: Path, exit_code: int) -> None:
         super().__init__(f"the process reading {_describe_log_path(path)} was terminated: exit status {exit_code}")
@@ -85,15 +83,14 @@ class SubprocessIterator(Generic[_Item]):
             cause = f"the process that read it died of {signal.Signals(-code).name}"
             return LogDamaged(f"{_describe_log_path(self._log_path)} is damaged: {cause}")
         return SubprocessKilled(
-            self._log_path, INTERRUPTED if -code in TERMINATION_SIGNALS else code if code >= 0 else 128 - code
+            self._log_path, 128 + signal.SIGINT if -code in TERMINATION_SIGNALS else code if code >= 0 else 128 - code
         )
 
 
 def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
     """Yield the items that `read()` yields in a child process (see `SubprocessIterator`).
 
-    SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background. Raise
-    click's Exit if the child is terminated externally.
+    SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background.
     """
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # ignoring SIGCHLD would discard the child's exit status
     for number in TERMINATION_SIGNALS:
@@ -101,8 +98,6 @@ def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) ->
     child = SubprocessIterator(path, read)
     try:
         yield from child
-    except SubprocessKilled as error:
-        raise click.exceptions.Exit(error.exit_code) from None
     finally:
         child.close()
 

@@ -12,17 +12,20 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from es.log.base import EventLog, NodeIdentity
+from es.log.lmdb_log import LmdbLog
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, find_contradiction
-from es.log.snapshot import SnapshotUnusable, matches_replay
+from es.log.snapshot import Projection, Snapshot, SnapshotUnusable, matches_replay
 from es.log.verify import VerificationReport, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.process.preloading import freezing_new_objects
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.application_lookup import create_empty_projections
 from ops.log.backup_directory import check_backup_is_complete
 from ops.log.checkpoint_evidence import CheckpointEvidence
 from ops.log.checkpoint_text import is_forged
-from ops.log.reader import open_log_readonly, server_of_data_dir
-from ops.terminal.output import format_count
+from ops.log.erasures import describe_last_erasure
+from ops.log.reader import group_into_chunks, open_log_readonly, read_batches_until, server_of_data_dir
+from ops.text.formatting import format_count
 
 _ONLY_CHAINED = "no signed checkpoint covers this log: only its hash chain was checked, which anyone can recompute"
 CheckpointLocations = Mapping[SignedCheckpoint, Sequence[str]]
@@ -74,6 +77,7 @@ def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvi
         if own_server is not None and own_server.name != node:
             findings.append(f"this is the directory of server {own_server.name}, but the log is of server {node}")
         findings += [*missing_history, *_find_contradicted_checkpoints(log, genuine_checkpoints, matching_seqs)]
+        erasure_notes = list(filter(None, [describe_last_erasure(log)])) if findings else []
         altered = _find_altered_range(log, genuine_checkpoints, matching_seqs)
         wrong_snapshots = (
             () if own_server is None or config is None else tuple(_find_wrong_snapshots(log, data, config))
@@ -90,7 +94,7 @@ def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvi
         contradictions=tuple(findings),
         snapshot_errors=wrong_snapshots,
         file_errors=(*evidence.file_errors, *empty_history),
-        notes=tuple(_verification_notes(evidence, matching_seqs, config)),
+        notes=(*_verification_notes(evidence, matching_seqs, config), *erasure_notes),
         forgeries=forged,
         missing_proofs=tuple(unproven),
         altered_range=altered,
@@ -103,15 +107,32 @@ def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvi
     )
 
 
-def _find_wrong_snapshots(log: EventLog, data: Path, config: ClusterConfig) -> Iterator[str]:
+def _find_wrong_snapshots(log: LmdbLog, data: Path, config: ClusterConfig) -> Iterator[str]:
     """Yield a message for each snapshot that the server would load but that differs from a replay of the log."""
     files = SnapshotFiles(data, ())
+    loadable: list[tuple[Projection, Snapshot]] = []
     for projection in create_empty_projections(config):
         with suppress(SnapshotUnusable):
             snapshot = files.read(projection)
-            if snapshot.belongs_to(log) and not matches_replay(snapshot, projection, log):
+            if snapshot.belongs_to(log):
+                loadable.append((projection, snapshot))
+    with freezing_new_objects():  # the state only grows, so collections would rescan it for nothing
+        _replay_up_to_snapshots(log, loadable)
+    for projection, snapshot in loadable:
+        with suppress(SnapshotUnusable):
+            if not matches_replay(snapshot, projection, log):
                 path = files.path(projection)
                 yield f"{path} does not match the log at seq {snapshot.seq}: delete it, and restart the server"
+
+
+def _replay_up_to_snapshots(log: LmdbLog, targets: Sequence[tuple[Projection, Snapshot]]) -> None:
+    """Advance each empty projection to its snapshot's event, reading the log only once."""
+    end_seq = max((snapshot.seq for _, snapshot in targets), default=0)
+    for batches in group_into_chunks(read_batches_until(log, 1, end_seq)):
+        for projection, snapshot in targets:
+            for batch in batches:
+                if batch.last_seq <= snapshot.seq:
+                    projection.apply(batch)
 
 
 def _check_config_cluster_id(identity: NodeIdentity, config: ClusterConfig | None) -> Iterator[str]:

@@ -1,16 +1,17 @@
-"""Read the settings that the log records: the format level, the current term, added faculties, terms with rules."""
+"""Read the settings that the log records: the format level, current term, time zone, faculties and rules."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
 from es.errors import LogError
-from nodes.config.cluster import ClusterConfig, LoggedSettings
+from nodes.config.cluster import ClusterConfig, LoggedSettings, ServerConfig
 from ops.cluster.status_polling import fetch_status
-from ops.terminal.exit_codes import CommandExit
-from ops.terminal.options import ClusterOptions, pasteable_command
-from ops.terminal.output import printable_text
+from ops.config.cluster_options import ClusterOptions
+from ops.config.time_zone import set_logged_zone
+from ops.errors import OperationError
 
 
 def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
@@ -25,10 +26,29 @@ def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
         is_active = status.get("activated", False)
         level = status.get("format_level", int(is_active))  # release 0.3.0 reports only the activation
         terms_with_rules = tuple(status.get("terms_with_rules", ()))
-        settings = LoggedSettings(is_active, status.get("current_term"), faculties, level, terms_with_rules)
+        settings = LoggedSettings(
+            is_active, status.get("current_term"), faculties, level, terms_with_rules, status.get("time_zone")
+        )
         if status.get("active"):
             break
     return settings
+
+
+def fetch_revoked_allowed_keys(servers: Iterable[ServerConfig]) -> dict[str, str]:
+    """Return the owner, by fingerprint, of each key that the log revokes although one of these servers allows it."""
+    owners: dict[str, str] = {}
+    for server in servers:
+        owners |= (fetch_status(server.http) or {}).get("revoked_allowed_keys", {})
+    return owners
+
+
+def describe_keys_ended_by_activation(config: ClusterConfig) -> list[str]:
+    """Return a warning for each revoked key that works only until the cluster is activated."""
+    return [
+        f"warning: the log revokes key {fingerprint} of {owner}, but a server still allows it; the activation ends it, "
+        f"so if it is in use, run `aulario keys rotate {owner}` on its machine"
+        for fingerprint, owner in sorted(fetch_revoked_allowed_keys(config.servers).items())
+    ]
 
 
 def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
@@ -41,17 +61,8 @@ def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
         from ops.log.most_recent_log import query_local_log
         from projections.rooms.history.store import RequestHistory
 
-        with suppress(CommandExit, LogError, OSError):
+        with suppress(OperationError, LogError, OSError):
             settings = query_local_log(cluster, RequestHistory(), logged_settings_from_history)
-    return replace(config, logged=settings or LoggedSettings())
-
-
-def ignored_term_warning(config: ClusterConfig, cluster_option: str) -> str | None:
-    """Return a warning if the configuration's term is not the one that an operator chose."""
-    if config.current_term == config.term:
-        return None
-    command = pasteable_command("term use", [config.term], cluster_option)
-    return printable_text(
-        f"warning: aulario.toml has the term {config.term}, but the current term is {config.current_term}; "
-        f"update the file, or run `{command}`"
-    )
+    settings = settings or LoggedSettings()
+    set_logged_zone(settings.time_zone)
+    return replace(config, logged=settings)

@@ -25,32 +25,36 @@ from nodes.rooms.wire.schema import (
     Res,
     TermRequest,
 )
-from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
+from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.limits import HOLD_MS_MAX
 
 
-def send_directory_change(config: ClusterConfig, change: DirectoryChange, operator: Principal, purpose: str) -> None:
-    """Send a command's change of the directory. Raises KeysError, or CommandExit("could not `purpose`")."""
+def send_directory_change(config: ClusterConfig, change: DirectoryChange, operator: Principal, purpose: str) -> int:
+    """Send a command's change of the directory, and return the event in its receipt.
+
+    Raises KeysError, or OperationError("could not `purpose`").
+    """
     answer = Sender(config).send(DirectoryRequest(str(uuid4()), change), operator)
     if isinstance(answer, Res) and answer.status != ACCEPTED:
         raise refusal_error(purpose, answer)
+    return answer.receipt.seq if answer.receipt else 0
 
 
-def refusal_error(purpose: str, refusal: Res) -> CommandExit:
+def refusal_error(purpose: str, refusal: Res) -> OperationError:
     """Return the error "could not `purpose`", with the next command if a process is missing."""
     message = f"could not {purpose}: {refusal.reason or refusal.status}"
     if refusal.code in (NOT_REACHED, NOT_ACTIVE):
         message += ". Start the cluster with aulario up, or see which process is missing with aulario status"
-    return CommandExit(message, exit_status_of(refusal))
+    return OperationError(message, exit_status_of(refusal))
 
 
 def is_unanswered(answer: ServerAnswer) -> bool:
     return isinstance(answer, Res) and answer.status == UNKNOWN
 
 
-def exit_status_of(refusal: Res) -> int:
+def exit_status_of(refusal: Res) -> ErrorKind:
     return UNREACHABLE if refusal.status in (UNAVAILABLE, UNKNOWN) and refusal.code != FAILED else REFUSED
 
 

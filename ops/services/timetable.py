@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Any, NamedTuple
 
+from ops.services.bookings.placement_fields import non_empty_fields
 from ops.services.export_rows import meeting_export_row
-from ops.services.placement_fields import non_empty_fields
 from ops.text.dates import date_limits_in_words, date_range_in_words
 from ops.text.placements import append_date_limits, closures_in_words
 from ops.text.translations import Translations

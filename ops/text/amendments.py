@@ -49,15 +49,13 @@ def enrollment_changes_in_words(
 def detail_changes_in_words(
     old_requirements: Requirements, new_requirements: Requirements, translate: Translations
 ) -> Iterator[str]:
-    """Yield a phrase for a new name, for new features or accounts, and for each detail that was set or removed."""
+    """Yield a phrase for a new name, for new features, and for each detail that was set or removed."""
     if new_requirements.name != old_requirements.name:
         name = new_requirements.name
         yield translate("effects.renamed", name=name) if name else translate("effects.name_removed")
     if new_requirements.needs != old_requirements.needs:
         needs = join_with_and(new_requirements.needs, translate)
         yield translate("effects.needs", needs=needs) if needs else translate("effects.needs_removed")
-    if new_requirements.accounts != old_requirements.accounts:  # not named, because only staff may see them
-        yield translate("effects.accounts")
     old_details, details = dict(old_requirements.details), dict(new_requirements.details)
     for name in sorted(old_details.keys() | details.keys()):
         label = translate.table("request.details").get(name, "").lower() or name

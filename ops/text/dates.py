@@ -8,7 +8,7 @@ from datetime import date
 from itertools import chain, groupby
 from typing import Final
 
-from ops.terminal.time_zone import local_datetime
+from ops.config.time_zone import local_datetime
 from ops.text.meeting_times import hours_in_words, join_with_and, time_range_in_words, weeks_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from nodes.imports.files.diagnostics import Diagnostic
+from ops.lists.files.diagnostics import Diagnostic
 from ops.text.translations import Translations
 
 SHOWN_LINES: Final = 5

@@ -8,6 +8,7 @@ from typing import Final
 
 from ops.text.amendments import describe_times_by_pattern, detail_changes_in_words, enrollment_changes_in_words
 from ops.text.dates import date_in_words
+from ops.text.instructors import handover_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
@@ -50,6 +51,7 @@ def schedule_changes_in_words(effect: BookingEffect, translate: Translations) ->
     yield from altered_past_in_words(effect.past, translate)
     yield from enrollment_changes_in_words(effect.old_requirements, effect.requirements, translate)
     yield from detail_changes_in_words(effect.old_requirements, effect.requirements, translate)
+    yield from handover_in_words(effect.old_requirements, effect.requirements, effect.calendar, translate)
     yield from meeting_changes_in_words(effect, translate)
 
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, NamedTuple, TypeAlias
 
+from es.replication import events as kernel
 from ops.text.actors import actor_in_words
 from ops.text.dates import date_in_words, date_range_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
@@ -14,15 +16,21 @@ from ops.text.requests import named_rooms, room_counts_in_words
 from ops.text.roles import roles_in_words
 from ops.text.timeline import step_in_words
 from ops.text.translations import Translations
+from projections.rooms import events
+from projections.rooms.directory import events as directory
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import closure_updates, schedule_of_booking
+from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 
 _NAMES_MAX: Final = 10
 """The number of names in an event's description. A restore revokes every link and token in one event."""
+
+_Describer: TypeAlias = Callable[[LogEvent, RequestHistory, Translations], str]
+_DESCRIBERS: Final[dict[str, _Describer]] = {}
 
 
 class EventRow(NamedTuple):
@@ -41,11 +49,13 @@ def build_event_row(
     subject: EventFilter,
     translate: Translations,
     bookings_max: int | None = None,
+    reader: Reader = UNRESTRICTED,
 ) -> EventRow:
     """Describe an event and, for a correction, those of its changes that match `subject`."""
     actor = actor_in_words(history, event.seq, event.actor, translate)
-    headline = event_in_words(event, history, translate)
+    headline = event_in_words(event, history, translate, reader)
     reason = event.body.get("reason") if event.request is None else history.steps_at(event.seq)[0].reason
+    reason = reason if reader.may_read_event_reason(history, event.seq) else ""
     is_in_headline = event.type == "GrantsRevoked" and reason in (REVOKED, SIGNED_OUT)
     reason = translated_reason(reason, translate) if reason and not is_in_headline else ""
     if event.type != "Corrected":
@@ -55,19 +65,37 @@ def build_event_row(
     updates = [update for update in updates if update.room == subject.room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
     numbers = list(subject.revised_requests(event.seq))
-    steps = [history.booking_by_number(number).step_at(event.seq) for number in numbers[:bookings_max]]
+    steps = [reader.view(history.booking_by_number(number)).step_at(event.seq) for number in numbers[:bookings_max]]
     changes += steps_in_words(steps, translate)
     # Readers look for a course or a room, so the changes replace the general headline.
     return EventRow(event, actor, changes or [headline], reason, len(numbers) - len(steps))
 
 
 def _details_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> Iterator[str]:
-    """Yield the roles of a new grant, the breaks of a term, or the rules that changed."""
+    """Yield the roles of a new grant, the breaks of a term, an import's answers, or the rules that changed."""
     if principals := event.body.get("principals"):
         yield ", ".join(principals)
     yield from breaks_in_words(event, translate)
-    if event.type != "TermRulesSet":
-        return
+    if event.type == directory.ImportAnswersSaved.__name__:
+        yield from _import_answers_in_words(event, translate)
+    elif event.type == events.TermRulesSet.__name__:
+        yield from _changed_rules_in_words(event, history, translate)
+
+
+def _import_answers_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
+    from ops.text.import_values import meaning_in_words  # slow to import, and these events are rare
+
+    if columns := event.body["columns"]:
+        yield translate("log.import_columns", columns=columns)
+    values_by_column = defaultdict[str, list[str]](list)
+    for column, value, meaning in event.body["meanings"]:
+        text = value or translate("values.empty")
+        values_by_column[column].append(f"{text} ({meaning_in_words(meaning, translate)})")
+    for column, values in values_by_column.items():
+        yield f"{column}: {_join_first_names(values)}"
+
+
+def _changed_rules_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> Iterator[str]:
     old_rules, rules = (history.rules(event.body["term"], seq) for seq in (event.seq - 1, event.seq))
     for rule, label in translate.table("term_rules.fields").items():
         attribute = "is_published" if rule == "published" else rule
@@ -100,36 +128,98 @@ def steps_in_words(steps: Iterable[BookingStep], translate: Translations) -> Ite
         yield from (f"{booking.full_name}: {phrase}" for phrase in step_in_words(step, translate))
 
 
-def event_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+def event_in_words(
+    event: LogEvent, history: RequestHistory, translate: Translations, reader: Reader = UNRESTRICTED
+) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     if booking := history.booking_of_event(event.seq):
         return _request_event_in_words(booking, translate)
+    describe = _DESCRIBERS.get(event.type, _describe_by_type)
+    if reader.may_read_event_reason(history, event.seq):
+        return describe(event, history, translate)
+    return describe(event._replace(body={**event.body, "reason": ""}), history, translate).removesuffix(": ")
+
+
+def _describes(*event_classes: type) -> Callable[[_Describer], _Describer]:
+    """Register a function as the description of these events, instead of `_describe_by_type`."""
+
+    def register(describer: _Describer) -> _Describer:
+        _DESCRIBERS.update({event_class.__name__: describer for event_class in event_classes})
+        return describer
+
+    return register
+
+
+def _describe_by_type(event: LogEvent, _history: RequestHistory, translate: Translations) -> str:
+    if event.type not in translate.table("log.what"):
+        return translate("log.other", type=event.type)
     fields = {name: value for name, value in event.body.items() if value is not None}
-    if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):
+    return translate(f"log.what.{event.type}", **fields)
+
+
+@_describes(events.Corrected)
+def _describe_correction(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+    fields = event.body
+    if not (fields["moved"] or fields["closed"] or fields["reopened"]):
         for key in ("amended", "dismissed"):
             if key in fields:
                 return translate(f"log.what.{key}", count=fields[key], term=fields["term"], reason=fields["reason"])
-    if event.type == "GrantCreated":
-        return translate(f"log.what.{fields['kind']}_created", name=fields["name"])
-    if event.type in ("LinkRedeemed", "GrantsRevoked", "FacultiesAdded"):
-        names = list(dict.fromkeys(fields.get("names") or [name for _, name in fields["faculties"]]))
-        key = "signed_out" if fields.get("reason") == SIGNED_OUT else event.type
-        shown_names = names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], "…"]
-        return translate(f"log.what.{key}", count=len(names), names=", ".join(shown_names))
-    if event.type == "ImportStarted" and (sender := history.attribution(event.seq)) and sender.undone_import_id:
-        return translate("log.what.undo_started", term=fields["term"])
-    if event.type == "RolesAssigned":
-        faculties = {**history.faculties, **history.directory.faculties}
-        fields["roles"] = roles_in_words(fields["roles"], faculties, translate)
-    if event.type == "EpochStarted":
-        return translate(f"log.epochs.{fields['cause']}", server=fields["primary"])
-    if event.type == "InSyncChanged":
-        return translate("log.what.InSyncChanged", count=len(fields["in_sync"]), servers=", ".join(fields["in_sync"]))
-    if event.type == "AlertRaised" and fields["code"] in translate.table("log.alerts"):
-        return translate(f"log.alerts.{fields['code']}", term=fields.get("term", ""))
-    if event.type in translate.table("log.what"):
-        return translate(f"log.what.{event.type}", **fields)
-    return translate("log.other", type=event.type)
+    return _describe_by_type(event, history, translate)
+
+
+@_describes(events.AlertRaised)
+def _describe_alert(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+    if event.body["code"] in translate.table("log.alerts"):
+        return translate(f"log.alerts.{event.body['code']}", term=event.body["term"] or "")
+    return _describe_by_type(event, history, translate)
+
+
+@_describes(directory.GrantCreated)
+def _describe_new_grant(event: LogEvent, _history: RequestHistory, translate: Translations) -> str:
+    return translate(f"log.what.{event.body['kind']}_created", name=event.body["name"])
+
+
+@_describes(directory.LinkRedeemed, directory.GrantsRevoked, directory.FacultiesAdded)
+def _describe_with_names(event: LogEvent, _history: RequestHistory, translate: Translations) -> str:
+    names = list(dict.fromkeys(event.body.get("names") or [name for _, name in event.body["faculties"]]))
+    key = "signed_out" if event.body.get("reason") == SIGNED_OUT else event.type
+    return translate(f"log.what.{key}", count=len(names), names=_join_first_names(names))
+
+
+@_describes(directory.ImportStarted)
+def _describe_import(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+    if (sender := history.attribution(event.seq)) and sender.undone_import_id:
+        return translate("log.what.undo_started", term=event.body["term"])
+    return _describe_by_type(event, history, translate)
+
+
+@_describes(directory.ImportAnswersSaved)
+def _describe_import_answers(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+    if not (event.body["columns"] or event.body["meanings"]):
+        return translate("log.what.answers_removed")
+    return _describe_by_type(event, history, translate)
+
+
+@_describes(directory.RolesAssigned)
+def _describe_roles(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
+    roles = roles_in_words(event.body["roles"], {**history.faculties, **history.directory.faculties}, translate)
+    return translate("log.what.RolesAssigned", account=event.body["account"], roles=roles)
+
+
+@_describes(kernel.EpochStarted)
+def _describe_epoch(event: LogEvent, _history: RequestHistory, translate: Translations) -> str:
+    milliseconds = translate.format_number(event.body["silence_ms"] + event.body["promote_ms"])
+    return translate(f"log.epochs.{event.body['cause']}", server=event.body["primary"], milliseconds=milliseconds)
+
+
+@_describes(kernel.InSyncChanged)
+def _describe_in_sync_set(event: LogEvent, _history: RequestHistory, translate: Translations) -> str:
+    servers = event.body["in_sync"]
+    return translate("log.what.InSyncChanged", count=len(servers), servers=", ".join(servers))
+
+
+def _join_first_names(names: Sequence[str]) -> str:
+    return ", ".join(names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], "…"])
 
 
 def _request_event_in_words(booking: Booking, translate: Translations) -> str:

@@ -6,32 +6,46 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
-from nodes.imports.values.meanings import NOTHING
-from nodes.imports.values.summary import ColumnValues, CountedValue
-from ops.terminal.wrapping import truncate_to_width
+from ops.lists.files.diagnostics import Diagnostic, Diagnostics
+from ops.lists.values.meanings import NOTHING
+from ops.lists.values.summary import ColumnSummary, ColumnValues, CountedValue
 from ops.text.translations import Translations
 
-_VALUE_WIDTH_MAX: Final = 40
+_VALUE_CHARS_MAX: Final = 40
+_SAMPLE_CHARS_MAX: Final = 20
 _GROUPS_MAX: Final = 12
+
+
+def samples_in_words(column: ColumnSummary) -> str:
+    return " | ".join(_shorten(sample, _SAMPLE_CHARS_MAX) for sample in column.samples)
+
+
+def _shorten(text: str, chars_max: int) -> str:
+    return text if len(text) <= chars_max else text[: chars_max - 1].rstrip() + "\N{HORIZONTAL ELLIPSIS}"
 
 
 def values_in_words(column: ColumnValues, values: Sequence[CountedValue], translate: Translations) -> str:
     """List some values of a column with their counts and meanings: `Lecture 54, Lab 8 (needs a lab)`."""
     parts = []
     for value in values:
-        text = truncate_to_width(value.text, _VALUE_WIDTH_MAX) or translate("values.empty")
+        text = _shorten(value.text or translate("values.empty"), _VALUE_CHARS_MAX)
         if text[-1].isdigit() or "," in text:  # it would run into its count, or look like two values
             text = f'"{text}"'
         text += f" {value.cell_count}"
-        kind, colon, argument = value.meaning.partition(":")
-        meaning = translate(f"values.kinds.{kind or 'undecided'}")
-        if colon:
-            meaning += f": {argument or translate('values.empty')}"
-        parts.append(text if kind == NOTHING else f"{text} ({meaning})")
+        parts.append(text if value.meaning == NOTHING else f"{text} ({meaning_in_words(value.meaning, translate)})")
     if column.distinct_count > len(values):
-        parts.append(translate("values.more", count=column.distinct_count))
+        parts.append(
+            ("\N{HORIZONTAL ELLIPSIS} " if parts else "") + translate("values.more", count=column.distinct_count)
+        )
     return ", ".join(parts)
+
+
+def meaning_in_words(meaning: str, translate: Translations) -> str:
+    kind, colon, argument = meaning.partition(":")
+    words = translate.table("values.kinds").get(kind or "undecided")
+    if words is None:  # the servers store any text that a client sends
+        return meaning
+    return f"{words}: {argument or translate('values.empty')}" if colon else words
 
 
 def grouped_diagnostics_in_words(

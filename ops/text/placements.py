@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from ops.text.amendments import changed_meetings_in_words, detail_changes_in_words, enrollment_changes_in_words
 from ops.text.dates import date_limits_in_words, dates_in_words, meetings_in_words, requested_times_in_words
+from ops.text.instructors import handover_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
@@ -60,6 +61,7 @@ def amendments_in_words(
     """Yield the phrases for a changed enrollment, changed details and changed meeting times."""
     yield from enrollment_changes_in_words(old_requirements, new_requirements, translate)
     yield from detail_changes_in_words(old_requirements, new_requirements, translate)
+    yield from handover_in_words(old_requirements, new_requirements, calendar, translate)
     if old_requirements.times == new_requirements.times:
         return
     if (

@@ -30,6 +30,10 @@ _OWN_REASONS: Final = {
 """The translation key of each reason."""
 
 
+def is_own_reason(reason: str) -> bool:
+    return reason in _OWN_REASONS
+
+
 def translated_reason(reason: str, translate: Translations) -> str:
     """Translate a reason that Aulario itself wrote to the log. Other reasons are returned unchanged."""
     return translate(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason

@@ -7,12 +7,10 @@ from typing import Final
 
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_as_phrase, hours_with_full_day_names, join_with_and, weeks_in_words
-from ops.text.reasons import translated_reason
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.explanations import FEWER, NOT_ENOUGH, WHOLE, ResultExplanation
-from projections.rooms.queries.requests import EndEvent
 
 HAD_MAX: Final = 3
 """The maximum number of occupying requests named per room."""
@@ -142,8 +140,3 @@ def room_counts_in_words(translate: Translations, classrooms: int, labs: int, *,
 def named_rooms(rooms: Sequence[str], translate: Translations) -> str:
     """Name one or two rooms: `A-1 and A-2`. Return "" for more, which are better counted."""
     return join_with_and(rooms, translate) if 0 < len(rooms) <= NAMED_ROOMS_MAX else ""
-
-
-def release_reason_in_words(ending: EndEvent, translate: Translations) -> str:
-    """Return why a request's rooms were released, or an empty string."""
-    return translated_reason(ending.reason or "", translate)

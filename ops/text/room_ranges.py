@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from ops.terminal.output import join_names
-from ops.terminal.wrapping import terminal_width
+from ops.text.formatting import join_names
 
 RANGE_MIN: Final = 3
 """The minimum number of consecutive rooms that is abbreviated to a range."""
@@ -19,11 +18,6 @@ def abbreviate_room_ids(rooms: Sequence[str]) -> str | None:
     if len(rooms) < 2:
         return rooms[0] if rooms else None
     return join_names(rooms if len(rooms) < RANGE_MIN else _collapse_into_ranges(rooms)) or None
-
-
-def room_list(rooms: Sequence[str], *, err: bool = False) -> str:
-    """Join room ids for stdout (with `err`, stderr): as ranges in a terminal, and in full for a pipe."""
-    return join_names(rooms) if terminal_width(err=err) is None else abbreviate_room_ids(rooms) or ""
 
 
 def _collapse_into_ranges(rooms: Sequence[str]) -> Iterator[str]:

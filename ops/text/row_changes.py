@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from nodes.imports.requests import CrossListing
 from nodes.rooms.wire.schema import Res
+from ops.lists.requests import CrossListing
 from ops.text.dates import requested_times_in_words
 from ops.text.effects import altered_past_in_words, meeting_changes_in_words, move_in_words
 from ops.text.import_plans import section_name
+from ops.text.instructors import instructors_in_words
 from ops.text.refusals import ENGLISH, translate_refusal
 from ops.text.requests import room_counts_in_words
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.plan_types import Unassigned
 from projections.rooms.planning.preview_results import PreviewRow
@@ -42,6 +43,8 @@ def change_in_words(change: FieldChange, calendar: TermCalendar | None, translat
     def describe_value(value: Any) -> str:
         if field == TIMES:
             return requested_times_in_words(value, calendar, translate)
+        if isinstance(value, Requirements):  # instructors who teach only some meetings
+            value = tuple(instructors_in_words(value, calendar, translate))
         if field == ROOMS:
             return room_counts_in_words(translate, *value)
         return (" / ".join(value) if isinstance(value, tuple) else str(value)) or translate("imports.no_value")

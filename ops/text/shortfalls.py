@@ -12,9 +12,9 @@ from ops.text.room_ranges import TO, abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import limited_closures
-from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.room_uses import uses_in_other_terms
 from projections.rooms.queries.shortfalls import BlockedRooms, Remedy
 
@@ -39,20 +39,20 @@ class BlockedRow(NamedTuple):
 
 
 def blocked_room_rows(
-    history: RequestHistory, lifecycle: RequestLifecycle, groups: Iterable[BlockedRooms], translate: Translations
+    history: RequestHistory, booking: Booking, groups: Iterable[BlockedRooms], translate: Translations
 ) -> list[BlockedRow]:
     """Describe the rooms that a request could not get, with the dates and closures at the time of its decision."""
     if not (groups := list(groups)):
         return []
-    term, seq = history.terms[lifecycle.term], lifecycle.number
+    term, seq = booking.term, booking.number
     calendar = term.calendar_at(seq)
     closures = {
         term.catalog.ids[room]: (dates_in_words(use.dated_times(calendar), translate), use.term)
         for use in uses_in_other_terms(history, term, seq)
         if use.holder is None
-        for room in positions_in(use.rooms & ~term.closed_rooms_during(seq, lifecycle.hours))
+        for room in positions_in(use.rooms & ~term.closed_rooms_during(seq, booking.hours))
     }
-    for room, closure in limited_closures(history, lifecycle.term, seq).items():
+    for room, closure in limited_closures(history, term.name, seq).items():
         closures.setdefault(room, (dates_in_words(closure.when, translate), ""))
     return [_blocked_room_row(group, translate, calendar, closures) for group in groups]
 

@@ -17,6 +17,7 @@ from projections.rooms.history.booking import DISMISSED, BookingStep
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.effects import net_effect
 from projections.rooms.queries.request_schedules import schedule_of_booking
+from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 
 
 class LifecycleStep(NamedTuple):
@@ -58,13 +59,18 @@ def step_sentences(step: BookingStep, translate: Translations, now: Moment | Non
 
 
 def describe_lifecycle_steps(
-    history: RequestHistory, number: int, translate: Translations, *, for_registrar: bool = False
+    history: RequestHistory,
+    number: int,
+    translate: Translations,
+    *,
+    for_registrar: bool = False,
+    reader: Reader = UNRESTRICTED,
 ) -> Iterator[LifecycleStep]:
     """Yield the sentences of a request's timeline in order.
 
     `for_registrar` speaks of bookings instead of the protocol: an accepted proposal is one step.
     """
-    booking = history.booking_by_number(number)
+    booking = reader.view(history.booking_by_number(number))
     section = "request.steps" if for_registrar else "story"
     rooms = booking.term.catalog.names(sum(booking.proposed_rooms, ()))
     for step in booking.timeline():

@@ -38,7 +38,11 @@ def _date_relative_to_today(today: date, day: date, translate: Translations) -> 
 
 
 def section_problem_in_words(section: PendingSection, translate: Translations) -> str:
-    """Say when a section lacks a room, by how much it exceeds its room and which is larger, or who else has it."""
+    """Say when a section lacks a room, by how much it exceeds it, who else has it, or which person was removed."""
+    if section.removed_account:
+        return (
+            f"{section.removed_account}, {meetings_in_words(section.when, translate) or translate('reason.all_week')}"
+        )
     if section.kind == COLLISION and section.room is not None:
         key = "today.collision" if section.other_name else "today.collision_closed"
         problem = translate(key, room=section.room.id, name=section.other_name, term=section.other_term)

@@ -14,7 +14,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ops.terminal.time_zone import local_datetime
+from ops.config.time_zone import local_datetime
 
 if TYPE_CHECKING:
     from markupsafe import Markup

@@ -8,14 +8,15 @@ from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations, format_local_date
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 from projections.rooms.queries.why_not import RoomReason, find_room_reasons
 
 
 def explain_why_not(
-    history: RequestHistory, number: int, room: str, translate: Translations
+    history: RequestHistory, number: int, room: str, translate: Translations, reader: Reader = UNRESTRICTED
 ) -> list[tuple[RoomReason, str]]:
     """Return each reason with its sentence."""
-    booking = history.booking_by_number(number, at=number)
+    booking = reader.view(history.booking_by_number(number, at=number))
     catalog, position = booking.term.catalog_at(number), booking.term.position_of(room)
     values = {
         "room": room,

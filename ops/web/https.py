@@ -87,7 +87,7 @@ class HttpsListener(NamedTuple):
 def open_https_listener(
     config: ClusterConfig, interface: WebInterfaceConfig, listen: IpAddress | None
 ) -> Iterator[HttpsListener | None]:
-    """Listen on `listen`, or else on the machine's address. Raises ConfigError, OSError or CommandExit.
+    """Listen on `listen`, or else on the machine's address. Raises ConfigError, OSError or OperationError.
 
     Yield None if there is no certificate, or if the address is 127.0.0.1, which stays plain HTTP for commands.
     """

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-import click
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
@@ -24,6 +24,7 @@ from nodes.process.jobs import JobStatus
 from nodes.process.loop import read_clock
 from nodes.rooms.wire.schema import STATUSES
 from nodes.transport.curve import CurveSecurity
+from ops.cluster.status_web import WEB_STARTING
 from ops.web.authentication.oidc.sessions import OidcSessions
 from ops.web.https import ReloadingCertificate
 from ops.web.live.log_follower import LogFollower
@@ -60,7 +61,7 @@ def serve_monitoring_endpoints(
         if interface.is_required:
             raise
         # A configuration from before this port existed may use it for something else.
-        click.echo(f"warning: {error}; to monitor the web interface, set web_http in aulario.toml", err=True)
+        sys.stderr.write(f"warning: {error}; to monitor the web interface, set web_http in aulario.toml\n")
         yield
     else:
         with closing(exporter):
@@ -86,6 +87,7 @@ def _build_status(
     certificate: ReloadingCertificate | None,
     oidc: OidcSessions | None,
 ) -> dict[str, Any]:
+    is_connecting = follower.is_connecting()  # read first, or `reason` could be from before it connected
     client, reason = follower.primary.client, follower.why_not_ready()
     status = {
         "kind": "web",
@@ -95,7 +97,7 @@ def _build_status(
         "configuration_digests": web_digests(config) | (oidc.key_digests() if oidc else {}),
         "url": interface.url,
         "ready": reason is None,
-        "waits_for": reason,
+        "waits_for": WEB_STARTING if is_connecting else reason,
         "seq": follower.history.seq,
         "disk": disk_status(directory),
         "certificate": certificate.status() if certificate else None,
@@ -134,6 +136,7 @@ class _WebMetrics(Collector):
             )
         pending_count = self._follower.history.pending_request_count
         yield GaugeMetricFamily("aulario_pending_requests", "Requests that await an approval.", value=pending_count)
+        yield from self._follower.primary.failover_waits.collect()
         client = self._follower.primary.client
         if client is None:
             return

@@ -8,13 +8,13 @@ import logging
 import os
 import shlex
 import socket
+import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from types import FrameType
 
-import click
 import uvicorn
 
 from es.durable_files import attach_path_to_errors
@@ -133,7 +133,7 @@ def _listen_for_proxy(path: Path) -> socket.socket:
     except PermissionError:
         reason = f"{path} does not have the group of its directory, so a proxy of that group cannot connect"
         command = shlex.join(["chmod", "g+s", str(path.parent)])
-        click.echo(with_priority("warning", f"{reason}: run `{command}` and restart the web server"), err=True)
+        sys.stderr.write(with_priority("warning", f"{reason}: run `{command}` and restart the web server") + "\n")
     listener.listen()
     return listener
 

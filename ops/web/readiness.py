@@ -35,9 +35,9 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import access, log
 from ops.web.rooms.pages.bookings import new_request
 from ops.web.rooms.pages.schedules import calendars, public_timetable
-from ops.web.rooms.views.links import BOOKING_PATH
 from ops.web.security_middleware import API_PATH, is_api_call, is_from_proxy
 from ops.web.shared_refreshes import REFRESH_HEADER
+from ops.web.views.links import BOOKING_PATH
 from projections.rooms.domain.attribution import CONSOLE
 
 READY_PATH: Final = "/readyz"
@@ -102,7 +102,10 @@ class ReadinessMiddleware:
         positions = self._follower.positions
         if _is_poller(scope) and positions.why_not_recent() is None:
             return True
-        return await positions.confirm()
+        stop_timing = self._follower.primary.start_timing()
+        is_current = await positions.confirm()
+        stop_timing()
+        return is_current
 
     def _with_position_headers(self, scope: Scope, send: Send, is_unconfirmed: bool) -> Send:
         history = self._follower.history

@@ -24,7 +24,8 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from nodes.process.version import version
 from ops.cluster.grants.model import ChangeRejected, NoPrimary
-from ops.terminal.time_zone import is_zone_unknown, zone_name
+from ops.config.time_zone import is_zone_unknown, zone_name
+from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
 from ops.text.dates import timestamp_in_words
 from ops.text.translations import (
     LANGUAGES,
@@ -153,6 +154,8 @@ def build_asgi_app(
             HTTPException: _handle_http_error,
             NoPrimary: _handle_no_primary,
             ChangeRejected: _handle_change_rejected,
+            Forbidden: _handle_forbidden,
+            InvalidInput: _handle_invalid_input,
             Exception: _handle_server_error,
         },
         lifespan=_lifespan,
@@ -336,6 +339,16 @@ async def _handle_no_primary(request: Request, _error: Exception) -> Response:
 
 async def _handle_change_rejected(request: Request, error: Exception) -> Response:
     return render_error_page(request, HTTPException(409, str(error)))
+
+
+async def _handle_forbidden(request: Request, _error: Exception) -> Response:
+    return render_error_page(request, HTTPException(403))
+
+
+async def _handle_invalid_input(request: Request, error: Exception) -> Response:
+    """Render the error of a use case that the form does not show beside a field."""
+    assert isinstance(error, InvalidInput)
+    return render_error_page(request, HTTPException(400, input_error_in_words(error, translations_for(request))))
 
 
 async def _handle_server_error(request: Request, _error: Exception) -> Response:

@@ -13,7 +13,7 @@ from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
-from projections.rooms.domain.requirements import ANY, DatedSpan, NamedTexts, Requirements
+from projections.rooms.domain.requirements import ANY, Assignments, DatedSpan, NamedTexts, Requirements
 from projections.rooms.domain.requirements import NO_SUCH_ROOM as NO_SUCH_ROOM
 from projections.rooms.domain.tuple_compatibility import added_fields
 
@@ -289,7 +289,7 @@ class PlacementChange(NamedTuple):
     "term_start",
     "cancelled",
     "earlier_seats",
-    later=[("restores", "needs", "name", "series"), ("accounts",)],
+    later=[("restores", "needs", "name", "series"), ("accounts",), ("assignments",)],
 )
 class Amendment(NamedTuple):
     """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
@@ -300,7 +300,8 @@ class Amendment(NamedTuple):
     - `restores`: let these cancelled or moved meetings take place at their original date and time
     - `needs`, `name`: replace the required features or the displayed name; a room that lacks a feature is replaced
     - `details`: set these details and keep the others; an empty text removes one
-    - `accounts`: replace the instructors' accounts
+    - `accounts`: the instructors. Those who stay keep their meetings, and new ones succeed those who are left out
+    - `assignments`: with `accounts`, state who teaches when. An account without a period teaches every meeting
 
     In an `exact` correction every value is stored as it is given. Only then may `series` and the fields from
     `schedule` to `earlier_seats` be set. New times without a `series` discard the stored one.
@@ -328,6 +329,12 @@ class Amendment(NamedTuple):
     name: str | None = None
     series: NamedTexts | None = None
     accounts: tuple[str, ...] | None = None
+    assignments: Assignments | None = None
+
+    @property
+    def may_be_limited_to_hours(self) -> bool:
+        """Whether it can apply to only some weekly hours of its dates."""
+        return bool(self.cancels or self.dates) or self.values.keys() - {"assignments"} == {"accounts"}
 
     @property
     def values(self) -> dict[str, Any]:

@@ -48,6 +48,8 @@ def allocations_after(
 
 def closure_scopes(event: Corrected, catalog: Catalog) -> dict[int, Times]:
     """Return the times at which an event closes or reopens each single room. It never does both to one room."""
+    if not (event.closed or event.reopened or event.closures):
+        return {}
     scopes = dict.fromkeys(positions_in(catalog.mask((*event.closed, *event.reopened))), Times.during(event.at))
     for position, _, hours, weeks in event.closures:
         for room in positions_in(catalog.bits[position]):

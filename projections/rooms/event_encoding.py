@@ -91,7 +91,7 @@ def correction_event(record: Corrected, actor: str, request_id: str | bytes) -> 
     """Wrap a correction like `event_of`, but in a later version if the lowest does not allow one of its items."""
     event = event_of(record, actor, request_id)
     amended_fields = {name for amendment in record.amendments for name, _ in Amended(*amendment).extra}
-    if amended_fields & {"needs", "name", "series", "accounts"}:
+    if amended_fields & {"needs", "name", "series", "accounts", "assignments"}:
         return Event(Corrected.__name__, 4, actor, request_id, all_fields(record))
     if amended_fields:
         return Event(Corrected.__name__, 3, actor, request_id, all_fields(record))

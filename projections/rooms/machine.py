@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
-from datetime import UTC, date, datetime
+from dataclasses import replace
+from datetime import UTC, date, datetime, tzinfo
 from functools import partial
 from typing import Any
+from zoneinfo import ZoneInfo
 
 from es.codec import Plain
 from es.machine import Accepted, Decision, Event
@@ -38,10 +40,11 @@ from projections.rooms.decisions.directory_changes import decide_directory_chang
 from projections.rooms.decisions.reserve import DecisionSettings
 from projections.rooms.decisions.rule_enforcement import decide_under_rules, find_term_with_rules
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import Quotas
-from projections.rooms.domain.moment import Moment, log_time_in
+from projections.rooms.domain.moment import Moment, date_of, log_time_in, zone_name_of
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from projections.rooms.event_encoding import with_moment
@@ -59,7 +62,8 @@ class RoomsMachine:
 
     Terms opened by a request use `catalog`. `terms` lists the terms that requests may name; None allows any.
     `calendars` holds the dates that terms get when they are opened. `today` converts a log time to the date in the
-    cluster's time zone, and `local_time` to the time that events record; by default, that is UTC.
+    cluster's time zone, and `local_time` to the time that events record; by default, that is UTC. Once the log has a
+    time zone, `time_in_zone` replaces both.
     """
 
     name = NAME
@@ -76,13 +80,29 @@ class RoomsMachine:
         calendars: Mapping[str, TermCalendar] | None = None,
         today: Callable[[int], date] | None = None,
         local_time: Callable[[int], datetime] | None = None,
+        time_in_zone: Callable[[tzinfo, int], datetime] = log_time_in,
     ) -> None:
         assert hold_ms > 0, "hold_ms must be positive"
         self.settings = DecisionSettings(
             catalog, hold_ms, POLICIES[policy], bounds, terms, calendars=calendars, today=today, local_time=local_time
         )
-        self._local_time = local_time or partial(log_time_in, UTC)
+        self._time_in_zone = time_in_zone
         self.inventory = WriteModel()
+
+    @property
+    def settings(self) -> DecisionSettings:
+        """The configured settings, with the log's time zone if it has one."""
+        zone = self.inventory.directory.time_zone
+        if zone not in self._settings_by_zone:
+            assert zone is not None
+            local_time = partial(self._time_in_zone, ZoneInfo(zone))
+            configured, today = self._settings_by_zone[None], partial(date_of, local_time)
+            self._settings_by_zone[zone] = replace(configured, today=today, local_time=local_time)
+        return self._settings_by_zone[zone]
+
+    @settings.setter
+    def settings(self, settings: DecisionSettings) -> None:
+        self._settings_by_zone: dict[str | None, DecisionSettings] = {None: settings}
 
     def fresh(self) -> RoomsMachine:
         """Return a machine with the same configuration and an empty state."""
@@ -100,7 +120,11 @@ class RoomsMachine:
         return self.decide_at(command, now_us, None)
 
     def moment_at(self, now_us: int) -> Moment:
-        return Moment.of(self._local_time(now_us))
+        return Moment.of(self._local_time_at(now_us))
+
+    def _local_time_at(self, now_us: int) -> datetime:
+        local_time = self.settings.local_time
+        return log_time_in(UTC, now_us) if local_time is None else local_time(now_us)
 
     def decide_at(self, command: Any, now_us: int, moment: Moment | None) -> Decision:
         """Like `decide`, but at a given local time instead of that of `now_us`. Previews have no log time."""
@@ -146,6 +170,9 @@ class RoomsMachine:
             case SetTermRules():
                 return term_rules.set_term_rules(self.inventory, self.settings, command, self.moment_at(now_us).day)
             case ChangeDirectory():
+                if isinstance(command.change, TimeZoneChosen):
+                    previous = zone_name_of(self._local_time_at(now_us))
+                    command = command._replace(change=command.change._replace(previous=previous))
                 return decide_directory_change(self.inventory, self.settings.bounds, command, now_us)
             case RaiseAlert():
                 return administration.raise_alert(self.inventory, command)

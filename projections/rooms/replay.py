@@ -37,12 +37,16 @@ class BatchVerifier:
 
 
 class VerifiedReplay:
-    """The server's state machine and the request history, fed only with events that pass the independent checkers."""
+    """The server's state machine and the request history, fed only with events that pass the independent checkers.
 
-    def __init__(self) -> None:
+    The history lacks the requests of the terms with the `skipped` numbers, which are checked and applied all the same.
+    """
+
+    def __init__(self, skipped: Collection[int] = ()) -> None:
         # the settings affect decisions only, and a replay makes none
         self.state = Fold([RoomsMachine(default_catalog())])
         self.history = RequestHistory()
+        self.filter = TermFilter(skipped)
         self._verifier = BatchVerifier()
 
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
@@ -54,7 +58,7 @@ class VerifiedReplay:
 
     def apply_verified(self, batches: Sequence[Batch], verdict: Verdict) -> BrokenRule | None:
         """Like `apply`, for a caller that passes all batches through its own `BatchVerifier`."""
-        stages = self.state.apply, self.history.apply
+        stages = self.state.apply, lambda batch: self.history.apply(self.filter.apply(batch))
         return _run_stages(stages, batches, verdict, lambda: [self.history.seq, self.state.seq]).violation
 
 
@@ -66,18 +70,18 @@ class PartialReplay:
 
     def __init__(self, skipped: Collection[int]) -> None:
         self.history = RequestHistory()
-        self._filter = TermFilter(skipped)
+        self.filter = TermFilter(skipped)
         self._log_checker = LogInvariantChecker()
         self._rooms_checker = RoomsChecker()
 
     @property
     def has_skipped_changes(self) -> bool:
         """Whether a request of a skipped term was moved or amended."""
-        return self._filter.has_skipped_changes
+        return self.filter.has_skipped_changes
 
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
         """Apply the next batches, or return the first rule that they break. Raise UnknownEvent."""
-        filtered = [self._filter.apply(batch) for batch in batches]
+        filtered = [self.filter.apply(batch) for batch in batches]
         stages = self._log_checker.check_batch, self._rooms_checker.check_batch, self.history.apply
         verdict = _run_stages(
             stages, filtered, Verdict(len(filtered)), lambda: [self.history.seq, self._rooms_checker.seq]

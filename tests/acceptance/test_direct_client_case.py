@@ -1,5 +1,6 @@
-"""The direct client sends all faculties' requests in order on one connection, without confusing their results."""
+"""A kept connection carries all faculties' requests in order, without confusing their results."""
 
+import os
 from contextlib import closing
 from functools import partial
 from queue import SimpleQueue
@@ -8,9 +9,12 @@ import pytest
 
 from nodes.rooms.client.direct import DirectClient, Submission
 from nodes.rooms.client.request_lists import send_in_order
+from nodes.rooms.client.routing import SenderIdentity, build_reserve
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest
-from tests.process.running_cluster import WITHIN_S
+from projections.rooms.commands import Proposal
+from tests.process.running_cluster import WITHIN_S, wait_for
 
 
 @pytest.fixture
@@ -54,3 +58,43 @@ def test_two_faculties_that_use_one_id_get_their_own_results_also_on_a_retry(cli
     assert (len(rooms[1]), len(rooms[2])) == (1, 2)
     assert ask(2, 1) == rooms
     assert client.results == {(1, "ACCEPTED"): 2, (2, "ACCEPTED"): 2}
+
+
+def test_hold_stays_unaccepted_until_a_booking_repeats_it(running, client, term):
+    sender = Sender(running.config, SenderIdentity(OPERATOR))
+    bookers = {"sender": partial(sender.request_rooms, 1), "client": lambda each: client.submit(1, each).result()}
+    for name, book in bookers.items():
+        request = ProgramRequest("Optics", 1, 0, term, f"{term}-{name}")
+        hold = build_reserve(running.config, 1, 0, request)
+        proposal = sender.send(hold, OPERATOR)
+        assert isinstance(proposal, Proposal)
+        assert sender.send(hold, OPERATOR) == proposal
+        result = book(request)
+        assert (result.status, result.classrooms) == ("ACCEPTED", proposal.classrooms)
+
+
+def test_senders_share_a_connection_until_the_last_one_is_gone(running):
+    sender = Sender(running.config)
+    connection = sender.connection(OPERATOR)
+    sender = Sender(running.config)
+    assert sender.connection(OPERATOR) is connection
+    del sender
+    wait_for(lambda: connection.is_closed, "the connection is closed")
+
+
+def test_forked_child_opens_its_own_connection_and_leaves_that_of_its_parent(running, term):
+    def book(name):
+        request = ProgramRequest("Optics", 1, 0, term, f"{term}-{name}")
+        return Sender(running.config, SenderIdentity(OPERATOR)).request_rooms(1, request).status
+
+    sender = Sender(running.config)
+    connection = sender.connection(OPERATOR)
+    assert book("before") == "ACCEPTED"
+    if (pid := os.fork()) == 0:
+        try:
+            os._exit(book("child") != "ACCEPTED")
+        finally:
+            os._exit(2)
+    assert os.waitpid(pid, 0)[1] == 0
+    assert book("after") == "ACCEPTED"
+    assert sender.connection(OPERATOR) is connection

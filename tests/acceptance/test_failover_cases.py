@@ -17,6 +17,7 @@ from tests.process.wire_client import ENCODINGS, LATER, Clients, ack, new_id, so
 pytestmark = pytest.mark.timing
 
 CLUSTER = ("--faculties", 4, "--restart")  # default timings: the backup must be faster than the restart
+HAS_CONFIGURED_ROOMS = True
 PATTERNS = ("async", "lbb")
 
 per_pattern = pytest.mark.parametrize("pattern", PATTERNS)

@@ -54,9 +54,6 @@ def test_similar_program_name_prompts_in_a_terminal_and_warns_in_a_script(runnin
 def test_review_shows_the_rooms_and_asks_before_accepting(running: RunningCluster, term: str) -> None:
     program = "Astronomía"  # no other test on the shared cluster may use it
     arguments = "request", program, 2, 0, "--faculty", 2, "--dir", running.directory, "--term", term, "-o", "json"
-    unknown_program_result = at_terminal("", *arguments, "--review")
-    assert "has never asked for rooms: send its first request without --review" in unknown_program_result.stderr
-    assert aulario(*arguments).returncode == 0
     declined = at_terminal("n\n", *arguments, "--review", "--new")
     assert "classrooms   2: " in declined.stderr
     assert (declined.returncode, json.loads(declined.stdout)["code"]) == (1, "REJECTED")
@@ -102,20 +99,3 @@ def test_term_close_asks_for_confirmation_in_a_terminal(running: RunningCluster,
     assert aulario("request", "Solfeo", 1, 0, "--faculty", 1, "--term", term, *options).returncode == 0, "still open"
     closed = at_terminal("", "term", "close", term, "--yes", *options)
     assert (closed.returncode, "3 classrooms and 1 lab" in closed.stdout) == (0, True)
-
-
-def test_replacing_sample_rooms_lists_released_allocations_unless_keep_option_forbids_it(
-    running: RunningCluster, term: str, tmp_path: Path
-) -> None:
-    options, file = ("--dir", running.directory), tmp_path / "rooms.csv"
-    file.write_text("Room;Type;Seats\nB01-C03;Classroom;40\n101;Classroom;40\n")
-    for name in (term, f"{term} b"):
-        for program, rooms in (("Griego", 2), ("Hebreo", 1)):
-            assert aulario("request", program, rooms, 0, "--faculty", 1, "--term", name, *options).returncode == 0
-    arguments = "--rooms", file, "--yes", *options
-    refusal = aulario("term", "open", term, *arguments, "--keep-allocations", "-o", "json")
-    assert (refusal.returncode, json.loads(refusal.stdout)["code"]) == (1, "NOT_FREE")
-    [released] = json.loads(aulario("term", "open", term, *arguments, "-o", "json").stdout)["released"]
-    assert (released["program"], released["rooms"]) == ("Griego", ["B01-C01", "B01-C02"])
-    table = aulario("term", "open", f"{term} b", *arguments).stdout
-    assert ("released     Griego: B01-C01" in table, "Hebreo" in table) == (True, False)

@@ -8,6 +8,7 @@ from ops.web.api import handler_context
 from ops.web.api.writing import section_import_endpoint
 from tests.api.client import NOW, Api
 from tests.api.second_interface import second_interface
+from tests.configured_rooms import configured_rooms
 from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.web.in_process import in_process_cluster
 
@@ -18,7 +19,9 @@ DEFAULT_SETTINGS = {
 
 @pytest.fixture(scope="module")
 def api(request, tmp_path_factory):
-    settings = DEFAULT_SETTINGS | getattr(request.module, "SETTINGS", {})
+    settings = (
+        DEFAULT_SETTINGS | configured_rooms(tmp_path_factory.mktemp("rooms")) | getattr(request.module, "SETTINGS", {})
+    )
     with pytest.MonkeyPatch.context() as patch:
         # Calls are not repeated, so a busy machine must not cause a 503.
         patch.setattr(handler_context, "WRITE_WAIT_S", WITHIN_S)

@@ -1,7 +1,7 @@
 """The calendar feeds of a cluster, whether it is running or not."""
 
-from ops.cluster.grants.commands import open_grant_store
 from ops.cluster.grants.model import FEED, hash_secret
+from ops.commands.cluster.grants import open_grant_store
 from ops.config.directory import config_in_force
 
 

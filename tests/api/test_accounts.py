@@ -56,7 +56,7 @@ def test_email_column_is_only_suggested_until_it_is_chosen(api, writer, import_l
     assert accounts(writer) == {"Art": None, "Biology": None}
     assert ANA not in str(writer.events_after(seq))
     output = import_list("Email", f"{ANA}; {TOM}", "TBA", "--columns", "program,group,seats,hours,-,accounts")
-    assert "stay in the log permanently" in output
+    assert "stay in the log until they are erased" in output
     assert accounts(writer) == {"Art": [ANA, TOM], "Biology": None}
     assert [event["type"] for event in writer.events_after(seq)].count("Reserved") == 2
     api.run("undo-import", "--yes")
@@ -72,6 +72,20 @@ def test_only_a_changed_and_readable_cell_changes_accounts(writer, import_list):
     assert writer.last_seq() == seq
     import_list("Accounts", TOM, "")
     assert accounts(writer) == {"Art": [TOM], "Biology": None}
+    import_list("Accounts", "TBA", "")
+    assert accounts(writer) == {"Art": None, "Biology": None}
+
+
+def test_new_instructor_without_a_readable_account_is_a_conflict(writer):
+    def send(name, **fields):
+        row = {"faculty": 1, "program": "Art", "hours": "Mo 8-10", "details": {"instructor": name}}
+        [section] = writer.send_list([row | fields])["sections"]
+        [booking] = writer.call("GET", f"/requests?term={writer.term}")["requests"]
+        return section["change"], booking["details"]["instructor"], booking["accounts"]
+
+    send("Ana", accounts=[ANA])
+    assert send("Tom") == send("Tom", accounts=["Tom"]) == ("conflicting", "Ana", [ANA])
+    assert send("Tom", accounts=[TOM]) == ("changed", "Tom", [TOM])
 
 
 def test_cross_listed_class_has_the_accounts_of_all_its_sections(writer, import_list):
@@ -93,3 +107,31 @@ def test_list_keeps_accounts_that_were_changed_by_hand(api, writer):
     api.run("change", booking["id"], "--account", TOM)
     writer.send_list([row | {"accounts": [ANA]}])
     assert accounts(writer) == {"Art": [TOM]}
+
+
+def test_api_and_command_assign_some_meetings(api, writer):
+    def instructors():
+        [booking] = api.get("/requests", term=writer.term)["requests"]
+        return booking["accounts"], booking.get("assignments")
+
+    api.run("term", "dates", writer.term, "2040-09-03", "2040-09-28")
+    row = {"faculty": 1, "program": "Art", "group": "A", "seats": 10}
+    writer.send_list([row | {"hours": "Mo 8-10", "accounts": [ANA]}, row | {"hours": "Th 8-10", "accounts": [EVA]}])
+    monday = {"account": ANA, "hours": ["MO 08:00-10:00"], "weeks": []}
+    thursday = {"account": EVA, "hours": ["TH 08:00-10:00"], "weeks": []}
+    assert instructors() == ([ANA, EVA], [monday, thursday])
+
+    [booking] = api.get("/requests", term=writer.term)["requests"]
+    amendment = {"faculty_id": 1, "transaction_id": booking["id"]}
+    writer.correct("unchanged", amendments=[amendment | {"accounts": [ANA, EVA]}], whole_term=True)
+    assert instructors() == ([ANA, EVA], [monday, thursday])
+    writer.correct("thursdays", amendments=[amendment | {"accounts": [TOM]}], during="Th 8-10")
+    assert instructors() == ([ANA, TOM], [monday, thursday | {"account": TOM}])
+
+    output = api.run("change", booking["id"], "--on", "2040-09-10", "--account", EVA)
+    assert "change of instructors: September 10" in output
+    assert f"{EVA} (September 10, 8:00–10:00)" in " ".join(api.run("explain", booking["id"]).split())
+    api.run("change", booking["id"], "--from", "2040-09-17", "--account", EVA)
+    assert instructors()[0] == [EVA]
+    api.run("change", booking["id"], "--whole-term", "--account", EVA)
+    assert instructors() == ([EVA], None)

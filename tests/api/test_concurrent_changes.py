@@ -7,6 +7,7 @@ from uuid import uuid4
 
 import pytest
 
+from nodes.rooms.client.connection import PrimaryConnection
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import PlacementsRequest
@@ -23,20 +24,20 @@ ROW = {"faculty": 1, "program": "Art", "group": "01", "seats": 20, "hours": "Mo 
 @pytest.fixture
 def overtake(api, writer, monkeypatch):
     """Return a function that has a booking amended just before the web server sends its next change."""
-    send, replies = Sender.send, []
+    ask, replies = PrimaryConnection.ask, []
 
     def schedule(transaction_id, **values):
         amendments = (Amendment(1, transaction_id, **values),)
         waiting = [PlacementsRequest(str(uuid4()), writer.term, "meanwhile", amendments=amendments)]
 
-        def send_late(sender, message, role):
-            if waiting and hasattr(message, "read_seq"):
-                assert send(Sender(api.cluster.config), waiting.pop(), OPERATOR).receipt
-                replies.append(send(sender, message, role))
-                return replies[0]
-            return send(sender, message, role)
+        def ask_late(connection, messages, within_us, **options):
+            if waiting and hasattr(messages[0], "read_seq"):
+                assert Sender(api.cluster.config).send(waiting.pop(), OPERATOR).receipt
+                replies.extend(ask(connection, messages, within_us))
+                return replies
+            return ask(connection, messages, within_us, **options)
 
-        monkeypatch.setattr(Sender, "send", send_late)
+        monkeypatch.setattr(PrimaryConnection, "ask", ask_late)
 
     yield schedule
     assert [reply.code for reply in replies] == ["OVERTAKEN"]

@@ -52,6 +52,7 @@ FOR_OWN_FACULTY = {
     "amend": Attempt("POST", "/solicitudes/{booking}/cambiar", "inscritos=12"),
     "amend by link": Attempt("GET", "/solicitudes/{booking}/cambiar", "inscritos=12"),
     "change hours": Attempt("POST", "/solicitudes/{booking}/horas", "cuando=TH 08:00-10:00"),
+    "change the lecturer": Attempt("POST", "/solicitudes/{booking}/docentes", "cuentas=eva@example.edu"),
     "find a room": Attempt("GET", "/solicitudes/{unplaced}/aula"),
     "cancel a meeting": Attempt("GET", "/reunion/cancelar", MEETING),
     "cancel later meetings": Attempt("GET", "/reunion/cancelar", f"{MEETING}&alcance=siguientes"),
@@ -81,7 +82,7 @@ FOR_OPERATORS = {
     "send an operator's rooms": Attempt("POST", "/periodos/lista/{rooms_key}"),
     "set dates": Attempt("POST", "/periodos/fechas?periodo={term}", "desde=2026-08-31&hasta=2026-12-11"),
     "set rules": Attempt(
-        "POST", "/periodos/reglas?periodo={term}", "open_to=everyone&notice_hours=1&answer_days=2&pending_max=3"
+        "POST", "/periodos/reglas?periodo={term}", "status=everyone&notice_hours=1&answer_days=2&pending_max=3"
     ),
     "open the next term": Attempt("POST", "/periodos/nuevo", "periodo={term}-next&origen={term}"),
     "choose the current term": Attempt("POST", "/periodos/actual", "periodo={term}"),

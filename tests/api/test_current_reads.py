@@ -1,11 +1,11 @@
 """A web interface confirms its reads with the primary."""
 
+import asyncio
 import time
 from concurrent.futures import ThreadPoolExecutor
 from email.utils import parsedate_to_datetime
 from threading import Event
 
-from nodes.rooms.client.position import PositionClient
 from ops.web.live.position_tracker import BACKGROUND_S, PositionTracker
 from tests.api.browser import Browser
 from tests.api.second_interface import second_interface, second_interface_behind
@@ -15,14 +15,14 @@ from tests.waiting import WITHIN_S
 
 
 def test_reader_does_not_use_the_answer_to_an_earlier_question(writer, tmp_path, monkeypatch):
-    poll, confirm, held, has_second_reader = PositionClient.poll, PositionTracker.confirm, [], Event()
+    ask, confirm, held, has_second_reader = PositionTracker._ask, PositionTracker.confirm, [], Event()
 
-    def delay_answer(client):
-        if client._security.own.name != "b":
-            return poll(client)
-        if not held and (position := poll(client)):
+    async def delay_answer(tracker, deadline_s):
+        position = await ask(tracker, deadline_s)
+        if tracker._primary.name == "b" and not held:
             held.append(position)
-        return held.pop() if held and has_second_reader.is_set() else None
+            await asyncio.to_thread(has_second_reader.wait, WITHIN_S)
+        return position
 
     async def report_reader(tracker):
         has_second_reader.set()
@@ -32,7 +32,7 @@ def test_reader_does_not_use_the_answer_to_an_earlier_question(writer, tmp_path,
 
     confirmed_seqs = []
     with second_interface(writer.api, tmp_path) as other, ThreadPoolExecutor(1) as pool:
-        monkeypatch.setattr(PositionClient, "poll", delay_answer)
+        monkeypatch.setattr(PositionTracker, "_ask", delay_answer)
         first = pool.submit(other.get, "/rooms")
         wait_for(lambda: held, "an answer on its way")
         writer.request("art")
@@ -43,9 +43,9 @@ def test_reader_does_not_use_the_answer_to_an_earlier_question(writer, tmp_path,
 
 
 def test_pollers_cause_no_questions(api, writer, monkeypatch):
-    ask, questions = PositionClient.ask, []
+    ask, questions = PositionTracker._ask, []
     api.get("/rooms")
-    monkeypatch.setattr(PositionClient, "ask", lambda *arguments: questions.append(ask(*arguments)))
+    monkeypatch.setattr(PositionTracker, "_ask", lambda *arguments: questions.append(arguments) or ask(*arguments))
     started_s = time.monotonic()
     for _ in range(10):
         assert api.call("GET", f"/day?room=A-1&term={writer.term}").status == 200

@@ -103,7 +103,7 @@ def test_changes_on_a_stopped_cluster_apply_here_at_once_and_are_forwarded_later
     created = run(directory, "web", "token", "new", "new", "--as", "program:1/*")
     assert ONLY_HERE in created.stderr
     assert ONLY_HERE in run(directory, "web", "token", "revoke", "old").stderr
-    assert ONLY_HERE in run(directory, "keys", "revoke", "operator:ana").stderr
+    assert "still work on other machines" in run(directory, "keys", "revoke", "operator:ana").stderr
     assert [token.name for token in grants_of(directory).list_valid_grants() if token.keys][1:] == ["new"]
 
     tokens = created.stdout.strip(), old_token, token_of_key

@@ -7,12 +7,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from nodes.imports.requests import TermDetails, read_requests
+from ops.lists.requests import TermDetails, read_requests
+from ops.services.imports.list_import import ListImport
+from ops.services.imports.section_import import SectionsToImport
+from ops.services.imports.section_list_parser import Section, parse_section_list
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError
 from ops.web.api.writing import section_import_endpoint
 from ops.web.api.writing.section_import_job import SectionImport
-from ops.web.api.writing.section_list_parser import Section, parse_section_list
 from ops.web.live.log_follower import LogFollower
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import WITHIN_S
@@ -138,14 +140,14 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
 
 
 def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_import(writer, monkeypatch):
-    plan = SectionImport._plan_import
+    plan = ListImport.plan
 
-    async def plan_and_lose_a_room(section_import, job):
-        preview = await plan(section_import, job)
-        await asyncio.to_thread(writer.request, "first", wishes=["A-1"], hours=["MO 08:00-12:00"])
+    def plan_and_lose_a_room(job):
+        preview = plan(job)
+        writer.request("first", wishes=["A-1"], hours=["MO 08:00-12:00"])
         return preview
 
-    monkeypatch.setattr(SectionImport, "_plan_import", plan_and_lose_a_room)
+    monkeypatch.setattr(ListImport, "plan", plan_and_lose_a_room)
     rows = [
         row("Algebra", "Mo 8-10", wishes="A-1"),
         row("Biology", "Mo 10-12", wishes="A-1, A-3"),
@@ -221,9 +223,8 @@ def test_a_queued_import_sends_nothing_after_its_token_is_revoked(api, writer):
     async def scenario():
         follower = LogFollower(api.cluster.config)
         call = Call(ApiContext(api.cluster.config, api.directory, follower), None, token)
-        await SectionImport(
-            call, writer.term, [Section(1, "Art", "Mo 8-10")], {1}, keeps_existing=False, is_preview=False
-        ).run()
+        sections = SectionsToImport(writer.term, [Section(1, "Art", "Mo 8-10")])
+        await SectionImport(call, sections, {1}, is_preview=False).run()
 
     token = api.tokens.authenticate(writer.token)
     api.tokens.revoke(token)

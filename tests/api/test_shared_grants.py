@@ -14,8 +14,8 @@ import pytest
 from nodes.keys.key_management import allow_key, rotate_keys
 from nodes.keys.secret_keys import load_secret, secret_path
 from nodes.rooms.principals import principal
-from ops.cluster.grants.commands import open_grant_log
 from ops.cluster.sign_in_codes import create_sign_in_code, hash_sign_in_code
+from ops.commands.cluster.grants import open_grant_log
 from ops.web.authentication import UserSessions
 from ops.web.live import log_follower
 from tests.api.browser import LINKS, Browser

@@ -7,7 +7,7 @@ from hashlib import sha256
 
 from nodes.rooms.client.account import invoking_user_name
 from ops.cluster.status_polling import fetch_status
-from ops.terminal.exit_codes import USAGE
+from ops.errors import USAGE
 from tests.api.browser import Browser
 from tests.process.running_cluster import aulario, wait_for
 

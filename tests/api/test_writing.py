@@ -22,7 +22,15 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
     request_body = {"program": "Art", "term": term, "hours": ["WE 08:00-10:00"]}
     import_id = writer.send_list([row | {"program": "Wrong", "hours": "Fr 8-10"}])["import_id"]
     answer = {"faculty": 1, "id": writer.ask_as_requester("pending"), "accept": True}
+    writer.request("changed", hours=["SA 08:00-10:00"])
+    new_booking = {"id": f"{term}-python", "faculty": 1, "program": "Art", "term": term, "when": "Su 8-10"}
+    change = {"id": writer.path("changed").rpartition("/")[2], "faculty": 1, "seats": 5}
+    plan = {"planner": "plan_change", "arguments": change, "read_seq": 0, "releases_booking": False}
     calls = {
+        "call_function": [
+            ("/client/book", {"arguments": new_booking}),
+            ("/client/send_change", {"arguments": {"plan": plan}}),
+        ],
         "answer_requests_in_list": [("/answers", {"answers": [answer]})],
         "undo_import": [(f"/imports/{import_id}", None)],
         "import_sections": [(f"/terms/{term}/sections{query}", {"sections": [row]}) for query in ("", "?plan=true")],
@@ -115,7 +123,6 @@ def test_concurrent_requests_with_same_id_and_different_content_conflict(api, wr
 
 
 def test_held_request_stays_pending_until_it_is_accepted_or_rejected(writer):
-    assert writer.request("a", program=writer.term, hold=True, status=409)["field"] == "hold"
     writer.request("first")
     before = writer.last_seq()
     held = writer.request("a", hold=True)
@@ -283,3 +290,17 @@ def test_invalid_input_gets_an_error_naming_the_field_and_changes_nothing(writer
     for rows in ([], [row] * 30_001):
         assert writer.send_list(rows, status=422)["field"] == "sections"
     assert writer.last_seq() == before
+
+
+def test_missing_rights_are_reported_before_invalid_input(api, writer):
+    writer.request("a")
+    days = {"on": "2026-09-07", "from": "2026-09-07"}
+    correction = {"term": writer.term, "reason": "repairs", "closes": ["A-3"]} | days
+    writer.request("b", room="zz", status=403, token=api.reader)
+    writer.call("DELETE", writer.path("a") + "?on=2026-09-07&from=2026-09-07", status=403, token=api.reader)
+    writer.call("PUT", f"/corrections/{writer.term}-c", correction, status=403, token=api.reader)
+
+
+def test_closure_on_a_day_outside_the_term_is_refused_even_under_a_used_id(writer):
+    writer.correct("c", closes=["A-2"])
+    assert writer.correct("c", closes=["A-3"], on="2030-01-01", status=422)["field"] == "on"

@@ -28,12 +28,12 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.status_polling import fetch_status
+from ops.commands.web.command import create_sign_in_link
 from ops.config.directory import config_path, load_next_start_config
 from ops.config.web_address import web_base_url
 from ops.lab.consistency_check import poll_until
 from ops.lab.report.resource_usage import cpu_time_s
 from ops.lab.scratch_directory import find_free_base_port
-from ops.web.command import create_sign_in_link
 from tests.bench.large_term import SECTIONS_PER_ROOM, fill_term, room_id, rooms_csv, sections_csv
 from tests.bench.page_reader import Figures, Settings, pages_open, signed_in
 

@@ -17,11 +17,11 @@ from urllib.parse import urlencode
 import click
 
 from es.log.lmdb_log import LmdbLog
+from ops.commands.web.command import create_sign_in_link
 from ops.config.directory import config_path, load_next_start_config
 from ops.lab.consistency_check import poll_until
 from ops.lab.report.resource_usage import cpu_time_s
 from ops.lab.scratch_directory import find_free_base_port
-from ops.web.command import create_sign_in_link
 from tests.bench.busy_pages import WITHIN_S, Browser, events_read
 from tests.bench.large_term import fill_term, room_id, rooms_csv
 

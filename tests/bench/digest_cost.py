@@ -26,7 +26,8 @@ from nodes.config.cluster import DEFAULT_SECURITY
 from ops.cluster.digest_status import compare_state_digests
 from ops.cluster.status_polling import fetch_cluster_status
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.commands.terminal.output import output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from tests.bench.bench_cluster import PER_TERM, bench_cluster
 from tests.bench.digest_switch import has_digests
 from tests.bench.load import Generator, Reply, Settings

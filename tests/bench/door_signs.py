@@ -18,8 +18,9 @@ from typing import Final
 
 import click
 
+from ops.commands.terminal.output import output_option, print_rows
 from ops.lab.report.resource_usage import child_pids, cpu_time_s
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from tests.api.client import Api, running_api
 from tests.process.running_cluster import aulario
 
@@ -75,7 +76,8 @@ def _fill_term(api: Api, folder: Path, room_count: int) -> list[str]:
     sections = [f"1,Course {course},{group},30,{when}" for course in rooms for group, when in enumerate(times, 1)]
     (folder / "rooms.csv").write_text("\n".join(["Room,Building,Seats", *(f"{room},Main,40" for room in rooms)]))
     (folder / "sections.csv").write_text("\n".join(["Faculty,Course,Section,Students,Hours", *sections]))
-    api.run("term", "open", TERM, "--rooms", folder / "rooms.csv", "--yes")
+    for term in (TERM, "other"):
+        api.run("term", "open", term, "--rooms", folder / "rooms.csv", "--yes")
     today = datetime.now(UTC).date()
     api.run("term", "dates", TERM, today - timedelta(weeks=4), today + timedelta(weeks=12))
     imported = aulario(
@@ -98,7 +100,9 @@ def _fill_term(api: Api, folder: Path, room_count: int) -> list[str]:
 def _write(api: Api, stop: threading.Event) -> None:
     numbers = count()
     while not stop.wait(1):
-        aulario("request", "--faculty", 1, "--new", f"Talk {next(numbers)}", 1, 0, "--dir", api.directory)
+        aulario(
+            "request", "--faculty", 1, "--new", f"Talk {next(numbers)}", 1, 0, "--term=other", "--dir", api.directory
+        )
 
 
 def _web_processor_s(api: Api) -> float:

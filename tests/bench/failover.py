@@ -30,15 +30,18 @@ from nodes.transport import sockets
 from nodes.transport.curve import security_of
 from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.commands.cluster.prometheus import is_ready, prometheus_url
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
 from tests.bench.checkouts import THIS, Checkout, against_option, alternating, busy_processes
 from tests.bench.commands import running_up
 from tests.bench.etcd import EtcdCluster
 from tests.bench.http_calls import Client
-from tests.process.running_cluster import last_failover_s, reset_connections, wait_for, wait_for_exit
+from tests.observability.dashboard import find_panel
+from tests.observability.queries import interpolate, numbers
+from tests.process.running_cluster import reset_connections, wait_for, wait_for_exit
 
-KILL, IDLE_KILL, FREEZE = "kill", "kill while idle", "freeze"
+KILL, IDLE_KILL, FREEZE, BACKUP_KILL = "kill", "kill while idle", "freeze", "kill of the backup"
 RECONNECTED_AFTER_S: Final = 0.6
 """By then, clients have reconnected to a restarted server."""
 
@@ -67,14 +70,34 @@ class AularioCluster:
         self._backup, self._primary = sorted(servers, key=lambda server: server["active"])
         return int(self._primary["pid"])
 
+    def wait_for_backup(self) -> int:
+        self.wait_for_primary()
+        return int(self._backup["pid"])
+
     def restart_primary(self) -> None:
-        wait_for_exit(self._primary["pid"])
-        arguments = "server", self._primary["name"], "--dir", self._directory
+        self._restart(self._primary)
+
+    def restart_backup(self) -> None:
+        self._restart(self._backup)
+
+    def _restart(self, server: Mapping[str, Any]) -> None:
+        wait_for_exit(server["pid"])
+        arguments = "server", server["name"], "--dir", self._directory
         process = self._stack.enter_context(self._checkout.start(*arguments, stderr=subprocess.DEVNULL))
         self._stack.callback(process.kill)
 
-    def dashboard_ms(self) -> float:
-        return 1_000 * last_failover_s(self._backup["http"])
+    def start_prometheus(self) -> None:
+        arguments = "prometheus", "--dir", self._directory, "--interval-s", "1"
+        process = self._stack.enter_context(self._checkout.start(*arguments, stderr=subprocess.DEVNULL))
+        self._stack.callback(process.terminate)
+        wait_for(lambda: is_ready(self.config), "Prometheus")
+
+    def tile_ms(self) -> float:
+        """Return what the tile *Last failover took* shows after the next scrape of every process."""
+        url, now_s = prometheus_url(self.config), time.time()
+        wait_for(lambda: not numbers(url, f"timestamp(up) < {now_s}"), "another scrape")
+        [tile_s] = numbers(url, interpolate(find_panel("cluster", "Last failover took")["targets"][0]["expr"]))
+        return 1_000 * tile_s
 
     def detection_times_ms(self) -> list[int]:
         """Return the logged detection time of each failover."""
@@ -106,7 +129,7 @@ def bench() -> None:
 
 @bench.command()
 @against_option
-@click.option("--kills", default=30, show_default=True, help="Kills under load.")
+@click.option("--kills", default=30, show_default=True, help="Kills of the primary under load, and of the backup.")
 @click.option("--others", default=5, show_default=True, help="Kills while idle, and freezes.")
 def times(against: Path | None, kills: int, others: int) -> None:
     """Time each fault until a client's next result, in turn with etcd if it is installed."""
@@ -118,9 +141,11 @@ def times(against: Path | None, kills: int, others: int) -> None:
         if shutil.which("etcd"):
             clusters.append(EtcdCluster(Path(stack.enter_context(TemporaryDirectory())), stack))
         recovered_s = dict.fromkeys(clusters, time.monotonic())
-        for fault in [KILL] * kills + [IDLE_KILL, FREEZE] * others:
+        for fault in [KILL, BACKUP_KILL] * kills + [IDLE_KILL, FREEZE] * others:
             rest_s = RECONNECTED_AFTER_S + (IDLE_AFTER_US / 1e6 if fault == IDLE_KILL else 0)
             for cluster in clusters:
+                if fault == BACKUP_KILL and isinstance(cluster, EtcdCluster):
+                    continue  # etcd does not wait for a follower
                 time.sleep(max(0, recovered_s[cluster] + rest_s - time.monotonic()))
                 for observer, outage_ms in _measure_fault(cluster, fault).items():
                     figures[f"{fault}, {observer}"][cluster.name].append(outage_ms)
@@ -130,14 +155,41 @@ def times(against: Path | None, kills: int, others: int) -> None:
         click.echo(label)
         for name, values in values_by_cluster.items():
             line = f"  {name}: {median(values):.0f} ({min(values):.0f} to {max(values):.0f})"
-            if name != THIS.name and "dashboard" not in label:
+            if name != THIS.name:
                 line += f"; ratio {median(values_by_cluster[THIS.name]) / median(values):.2f}"
             click.echo(line)
+    for client in ("program", "API") if kills else ():
+        backup_ms, primary_ms = (median(figures[f"{fault}, {client}"][THIS.name]) for fault in (BACKUP_KILL, KILL))
+        click.echo(f"{BACKUP_KILL} against that of the primary, {client}: ratio {backup_ms / primary_ms:.2f}")
+
+
+@bench.command()
+@click.option("--kills", default=20, show_default=True, help="Kills for each kind of client.")
+def tile(kills: int) -> None:
+    """Compare the dashboard's failover tile, in a real Prometheus, with the wait of a program or an API client."""
+    with ExitStack() as stack:
+        cluster = AularioCluster(THIS, stack)
+        cluster.start_prometheus()
+        for name, client in cluster.clients.copy().items():
+            cluster.clients = {name: client}  # the tile shows the slowest client, so only one may run
+            waits_ms, tiles_ms = [], []
+            for _ in range(kills):
+                time.sleep(RECONNECTED_AFTER_S)
+                waits_ms.append(_measure_fault(cluster, KILL)[name])
+                tiles_ms.append(cluster.tile_ms())
+            errors_ms = [abs(wait_ms - tile_ms) for wait_ms, tile_ms in zip(waits_ms, tiles_ms, strict=True)]
+            click.echo(
+                f"{name}: median wait {median(waits_ms):.0f} ms, tile {median(tiles_ms):.0f} ms, "
+                f"difference {median(errors_ms):.1f} ms (at most {max(errors_ms):.1f})"
+            )
 
 
 def _measure_fault(cluster: AularioCluster | EtcdCluster, fault: str) -> dict[str, float]:
     """Inject a fault and repair it. Return the outage that each client saw, in ms."""
-    pid = cluster.wait_for_primary()
+    if isinstance(cluster, AularioCluster) and fault == BACKUP_KILL:
+        pid, restart = cluster.wait_for_backup(), cluster.restart_backup
+    else:
+        pid, restart = cluster.wait_for_primary(), cluster.restart_primary
     with ExitStack() as stack:
         if fault != IDLE_KILL:
             spans_by_client = stack.enter_context(_sending_requests(cluster.clients))
@@ -157,10 +209,8 @@ def _measure_fault(cluster: AularioCluster | EtcdCluster, fault: str) -> dict[st
         candidates = [span for span in spans if span[1] > fault_s][:2]
         _, ended_s = max(candidates, key=lambda span: span[1] - max(span[0], fault_s))
         outages_ms[client] = 1_000 * (ended_s - fault_s)
-    if isinstance(cluster, AularioCluster):
-        outages_ms["program minus dashboard"] = outages_ms["program"] - cluster.dashboard_ms()
     if fault != FREEZE:
-        cluster.restart_primary()
+        restart()
     cluster.wait_for_primary()
     return outages_ms
 

@@ -24,7 +24,7 @@ from es.machine import Accepted
 from es.replication import events as kernel
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.replication.datadir import FIRST_EPOCH
-from nodes.rooms.catalog_file import create_configured_machine
+from ops.config.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from projections.rooms.commands import Answer, CloseTerm, Command, Proposal, Release, Reserve
 from projections.rooms.directory.commands import ChangeDirectory

@@ -28,7 +28,8 @@ from nodes.rooms import principals
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport import authorization
 from ops.cluster.status_polling import fetch_status
-from ops.terminal.output import JSON, TABLE, output_option, print_json, print_rows
+from ops.commands.terminal.output import output_option, print_json, print_rows
+from ops.text.output_formats import JSON, TABLE
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client
 from tests.bench.flooding_client import BURN, GARBAGE, REQUESTS, flooding
 from tests.bench.flooding_client import Settings as Flooder

@@ -11,7 +11,8 @@ from tempfile import TemporaryDirectory
 
 import click
 
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.commands.terminal.output import output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from tests.links.campus import SERVERS, campus_in
 
 

@@ -11,7 +11,8 @@ from tempfile import TemporaryDirectory
 
 import click
 
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.commands.terminal.output import output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from tests.links.machines import machines_in
 from tests.links.replacement_load import replace_under_load
 from tests.process.running_cluster import wait_for

@@ -34,10 +34,11 @@ from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
 from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.commands.terminal.output import output_option, print_rows
 from ops.config.directory import config_path
 from ops.lab.consistency_check import poll_until
 from ops.lab.scratch_directory import find_free_base_port, scratch_directory
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from projections.chat.group_membership import CreateGroup
 from tests.bench.bench_cluster import up
 

@@ -19,7 +19,8 @@ import click
 
 from nodes.config.cluster import DEFAULT_SECURITY, SECURITY
 from ops.cluster.supervisor import PLAIN, LaunchOptions
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.commands.terminal.output import output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from tests.bench.bench_cluster import bench_cluster, run_load
 from tests.bench.metrics_switch import Slice
 

@@ -23,11 +23,12 @@ from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
 from ops.cluster.status_polling import fetch_status
+from ops.commands.terminal.output import output_option, print_rows
+from ops.commands.web.command import create_sign_in_link
 from ops.config.web_address import web_base_url
 from ops.lab.consistency_check import poll_until
 from ops.lab.report.resource_usage import child_pids, cpu_time_s
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.web.command import create_sign_in_link
+from ops.text.output_formats import JSON, TABLE
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client, run_load
 from tests.bench.idle_group import Enter, idle_group
 from tests.bench.paced_load import Settings as Paced

@@ -18,8 +18,8 @@ from typing import Final, NamedTuple
 
 import click
 
-from nodes.imports.requests import read_requests
-from nodes.rooms.catalog_file import load_catalog
+from ops.config.catalog_file import load_catalog
+from ops.lists.requests import read_requests
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import BUILDINGS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, slots

@@ -1,7 +1,8 @@
-"""`python -m tests.bench.replay`: elapsed time, processor time and peak memory of `aulario replay`."""
+"""`python -m tests.bench.replay`: elapsed time, processor time and peak memory of reading a whole log."""
 
 from __future__ import annotations
 
+import ctypes
 import os
 import subprocess
 import time
@@ -17,16 +18,28 @@ from typing import Final, NamedTuple
 
 import click
 
+from ops.config.directory import load_next_start_config
 from tests.bench.checkouts import THIS, Checkout, against_option, alternating
-from tests.bench.sizing import _create
+from tests.bench.sizing import _create, _write_snapshots
 
-ONE_MOMENT: Final = "--room", "B00-01", "--term", "2034-1"
+REPLAY: Final = "-m", "aulario", "replay"
+ONE_ROOM: Final = "--room", "B00-01", "--term", "2031-1", "--all", "-o", "json"
+COUNT_EVENTS: Final = """
+import aulario, collections, sys
+with aulario.open_log(sys.argv[1]) as log:
+    print(collections.Counter((event.type, len(event.body)) for event in log.events()))
+"""
 VARIANTS: Final = {
-    "room": (*ONE_MOMENT, "-o", "json"),
-    "quick": (*ONE_MOMENT, "-o", "json"),
-    "json": ("-o", "json"),
-    "table": (),
+    "room": (*REPLAY, *ONE_ROOM),
+    "quick": (*REPLAY, *ONE_ROOM, "--quick"),
+    "json": (*REPLAY, "-o", "json"),
+    "table": REPLAY,
+    "verify": ("-m", "aulario", "log", "verify", "-o", "json"),
+    "export": ("-m", "aulario", "log", "export", "-o", "json"),
+    "events": ("-c", COUNT_EVENTS),
 }
+"""Python's arguments, before the log's directory."""
+PR_SET_CHILD_SUBREAPER: Final = 36
 SAMPLE_EVERY_S: Final = 0.05
 
 
@@ -53,27 +66,27 @@ class Measurement(NamedTuple):
     type=click.Choice(list(VARIANTS)),
     multiple=True,
     default=list(VARIANTS),
-    help="Print one room, the same with --quick, or everything (default: each in turn).",
+    help="Replay one room, the same with --quick, or everything; or verify, export or iterate. Default: all.",
 )
 @click.option("--rounds", default=1, show_default=True)
 def bench(against: Path | None, sections: int, log: Path | None, variants: Sequence[str], rounds: int) -> None:
-    """Replay ten years of a university's log. Processor time and memory include every process of the command.
-
-    The other checkout always replays in full, because it may have no `--quick`.
-    """
+    """Read ten years of a university's log. Processor time and memory include every process of the command."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
-        log = log or _create(Path(root), sections, years=10) / "server-b"
+        if log is None:
+            log = _create(Path(root), sections, years=10) / "server-b"
+            _write_snapshots(load_next_start_config(log.parent))
         _compare(log, against, variants, rounds)
 
 
 def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: int) -> None:
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
     for checkout in alternating(against, 1):
         checkout.aulario("replay", "--help")  # compiles the modules
     for variant in variants:
         measurements, output_digests = defaultdict[str, list[Measurement]](list), set()
         for checkout in alternating(against, rounds):
-            quick = ["--quick"] if variant == "quick" and checkout == THIS else []
-            measurement, output_digest = _measure(checkout, "replay", log, *VARIANTS[variant], *quick)
+            allowed_codes = (0, 1) if variant == "verify" else (0,)  # 1: no server has signed a generated log
+            measurement, output_digest = measure_command(checkout, (*VARIANTS[variant], log), allowed_codes)
             measurements[checkout.name].append(measurement)
             output_digests.add(output_digest)
         medians = {name: Measurement(*map(median, zip(*runs, strict=True))) for name, runs in measurements.items()}
@@ -85,24 +98,37 @@ def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: i
             )
             click.echo(f"{variant}, ratios: elapsed {elapsed:.2f}, processor time {processor:.2f}, memory {memory:.2f}")
         if variant != "table":  # the layout of a table may differ between releases
-            click.echo(f"all runs printed the same JSON: {'yes' if len(output_digests) == 1 else 'NO'}")
+            click.echo(f"all runs printed the same output: {'yes' if len(output_digests) == 1 else 'NO'}")
 
 
-def _measure(checkout: Checkout, *arguments: str | Path) -> tuple[Measurement, bytes]:
-    """Run `aulario`, and return the measurement and a digest of its output."""
+def measure_command(
+    checkout: Checkout, arguments: Sequence[str | Path], allowed_codes: Sequence[int] = (0,)
+) -> tuple[Measurement, bytes]:
+    """Run Python with these arguments, and return the measurement and a digest of its output."""
     with TemporaryFile() as output:
         start_s, peak_bytes = time.monotonic(), 0
-        with checkout.start(*arguments, stdout=output, stderr=subprocess.DEVNULL) as process:
+        with checkout.start_python(*arguments, stdout=output, stderr=subprocess.DEVNULL) as process:
             while not (ended := os.wait4(process.pid, os.WNOHANG))[0]:
                 peak_bytes = max(peak_bytes, _resident_bytes(process.pid))
                 time.sleep(SAMPLE_EVERY_S)
         elapsed_s, (_, status, usage) = time.monotonic() - start_s, ended
-        if status:
-            raise click.ClickException(f"the replay of {checkout.name} failed")
+        processor_s = usage.ru_utime + usage.ru_stime + _wait_for_orphans()
+        if os.waitstatus_to_exitcode(status) not in allowed_codes or not output.tell():
+            raise click.ClickException(f"{arguments} failed or printed nothing in {checkout.name}")
         output.seek(0)
         megabytes = max(peak_bytes / 2**20, usage.ru_maxrss / 1024)  # a short peak can fall between two samples
-        measurement = Measurement(elapsed_s, usage.ru_utime + usage.ru_stime, megabytes)
+        measurement = Measurement(elapsed_s, processor_s, megabytes)
         return measurement, file_digest(output, "sha256").digest()
+
+
+def _wait_for_orphans() -> float:
+    """Return the processor time of the processes whose parent was killed, which no other total includes."""
+    processor_s = 0.0
+    with suppress(ChildProcessError):
+        while True:
+            _, _, usage = os.wait3(0)
+            processor_s += usage.ru_utime + usage.ru_stime
+    return processor_s
 
 
 def _resident_bytes(pid: int) -> int:

@@ -23,14 +23,15 @@ import click
 from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.requests import read_requests
-from nodes.rooms.catalog_file import create_configured_machine
+from ops.commands.terminal.output import output_option, print_rows
+from ops.config.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
+from ops.lists.requests import read_requests
 from ops.log.reader import replay_committed_events
 from ops.services.imports.import_preview import YOUNG_OBJECTS_MAX, preview_import
 from ops.services.imports.import_results import ImportReport
-from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.origin import Origin

@@ -89,9 +89,8 @@ def _accepts_released_arguments(line: str) -> bool:
 
 def test_released_tuples_keep_their_length() -> None:
     """Callers unpack these tuples, so their lengths must match `tuple_lengths.txt`. See `added_fields`."""
-    lines = read_released("tuple_lengths")
-    released = {path: int(length) for path, length in map(str.split, lines)}
-    assert {path: len(resolve_name(path)(*range(length))) for path, length in released.items()} == released
+    released = [(path, int(length)) for path, length in map(str.split, read_released("tuple_lengths"))]
+    assert [(path, len(resolve_name(path)(*range(length)))) for path, length in released] == released
 
 
 def test_released_commands_keep_their_arguments_and_options() -> None:

@@ -12,7 +12,7 @@ import pytest
 from es.file_descriptors import RESERVED
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import limits_for_descriptor_count
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, USAGE
+from ops.errors import INTEGRITY, REFUSED, USAGE
 from tests.unit.ops.command import aulario
 
 

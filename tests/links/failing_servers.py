@@ -20,11 +20,11 @@ from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
 from ops.config.directory import log_directory, prepare_cluster
+from ops.errors import UNREACHABLE, OperationError
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import check_consistency, poll_until
 from ops.lab.drills.fault_trial import await_ready
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.crash.disks import scratch
 from tests.crash.injection import Injection, attached, check_permitted
 from tests.prove.command import command, replay, start
@@ -133,14 +133,12 @@ def _wait_for_exits(cluster: RunningCluster, load: SustainedLoad) -> list[str]:
     return exited
 
 
-def _check_exit(exit_error: CommandExit, last_line: str, injection: Injection) -> str | None:
+def _check_exit(exit_error: OperationError, last_line: str, injection: Injection) -> str | None:
     """Check that a server whose disk failed reported it in its last log line, or that a killed one died of SIGKILL."""
     if (injection.call, injection.fault) in DIES:
         return None if signal.SIGKILL.name in str(exit_error) else f"the server was not killed: {exit_error}"
     is_reported = (
-        last_line.startswith(ERROR_PREFIX)
-        and "could not be written" in last_line
-        and exit_error.exit_code == UNREACHABLE
+        last_line.startswith(ERROR_PREFIX) and "could not be written" in last_line and exit_error.kind == UNREACHABLE
     )
     return None if is_reported else f"the server did not report the disk failure: {last_line}"
 

@@ -24,11 +24,12 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.process.parent_death import die_with_parent
 from ops.cluster.launcher import ignore_interrupts, interrupt_on_signals
+from ops.commands.terminal.output import output_option, print_table
+from ops.errors import INTEGRITY, REFUSED
 from ops.lab.check_results import CheckFailure, print_check_outcome
 from ops.lab.drills.fault_trial import FaultScenario
 from ops.lab.drills.faults import PauseProcess
-from ops.terminal.exit_codes import INTEGRITY, REFUSED
-from ops.terminal.output import JSON, TABLE, output_option, print_table
+from ops.text.output_formats import JSON, TABLE
 from tests.links.series import Series, run_series, summarize
 from tests.links.topologies import TOPOLOGIES
 from tests.prove.command import start

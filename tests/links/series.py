@@ -11,12 +11,12 @@ from typing import Any, Final
 
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround
+from ops.errors import OperationError
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.drills.environments import OpenLab
 from ops.lab.drills.fault_trial import ClientCounts, FaultScenario
 from ops.lab.drills.tcp_relay_environment import tcp_relay_environment
 from ops.lab.scratch_directory import scratch_directory
-from ops.terminal.exit_codes import CommandExit
 from tests.links.faults import ClockJump, Impair
 from tests.links.namespace_labs import bridge_lab, packet_lab
 from tests.links.trial import Trial, run_trial
@@ -86,7 +86,7 @@ def _trials(series: Series, open_lab: OpenLab, seeds: Iterator[int], profile: st
                 trial = run_trial(lab, cluster, topology, CLIENTS, seed)
                 series.trials.append(trial)
                 problems: Sequence[str] = trial.failures
-            except CommandExit as error:
+            except OperationError as error:
                 problems = [str(error)]
             if problems:
                 replay = f"python -m tests.links.links --topology {topology.name} --repeat 1 --seed {seed}"

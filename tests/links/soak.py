@@ -16,12 +16,13 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
+from ops.commands.terminal.output import output_option, print_json
+from ops.errors import INTEGRITY, OperationError
 from ops.lab.consistency_check import check_consistency, drain_load, head_seq
 from ops.lab.drills.environments import direct_link_environment
 from ops.lab.drills.fault_trial import ClientCounts, run_load_generators
 from ops.lab.scratch_directory import scratch_directory
-from ops.terminal.exit_codes import INTEGRITY, CommandExit
-from ops.terminal.output import JSON, TABLE, output_option, print_json
+from ops.text.output_formats import JSON, TABLE
 
 FACULTIES: Final = 4
 PROGRAMS: Final = 4
@@ -73,7 +74,7 @@ def soak(seconds: float, clients: int, profile: str, output: str) -> None:
         for key, value in summary.items():
             click.echo(f"{key:<22} {value}")
     if problems := verdict.violation_messages():
-        raise CommandExit(f"{'; '.join(problems)}; the cluster is kept in {scratch.path}", INTEGRITY)
+        raise OperationError(f"{'; '.join(problems)}; the cluster is kept in {scratch.path}", INTEGRITY)
 
 
 def _watch(cluster: RunningCluster, loads: list[SustainedLoad], until_s: float) -> None:
@@ -92,9 +93,9 @@ def main() -> None:
     """Run the command, printing an expected error as one line on stderr."""
     try:
         soak()
-    except CommandExit as error:
+    except OperationError as error:
         click.echo(f"Error: {error}", err=True)
-        sys.exit(error.exit_code)
+        sys.exit(error.kind)
 
 
 if __name__ == "__main__":

@@ -193,8 +193,10 @@ def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(m
             time.sleep(0.1)
 
     # The first primary comes back empty, while the only server with the log is down.
+    machines.stop("witness")  # otherwise a would remove b from the in-sync set as soon as b exits
     machines.stop("b")
     join_again("a")
+    machines.run("witness", "aulario up")
     machines.run("a", "aulario up")
     assert_no_primary_for_a_while()
     machines.run("b", "aulario up")
@@ -275,6 +277,10 @@ def test_all_machines_are_restored_from_a_backup(machines):
     lost_homes = [machines.destroy(name) for name in ("a", "b", "witness")]
     shutil.copytree(lost_homes[0] / "cluster-backup", machines.home("a") / "cluster-backup")
     machines.follow(commands_in("backup.md", "Restore to several machines"))
+    assert (machines.home("a") / "cluster/systemd/aulario-backup.timer").exists()
+    for name in ("a", "b", "witness"):
+        machines.run(name, "aulario up")  # instead of systemd
+    machines.run("a", "aulario status --wait")
 
     assert machines.allocations("b") == allocations
     registry = json.loads((machines.home("witness") / "cluster/faculty-1/programs.json").read_bytes())

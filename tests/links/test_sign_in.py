@@ -17,14 +17,14 @@ from tests.web.certified_provider import CLIENT_SECRET, certified_provider, sign
 from tests.web.nginx import HOST, documented_config, start_nginx
 from tests.web.site import chromium, new_context
 
-SETUP = (REPOSITORY / "docs/operate/sign-in.md").read_text(encoding="utf-8").split("\n## ")[1]
+SETUP = (REPOSITORY / "docs/operate/sign-in.md").read_text(encoding="utf-8").split("\n##")[1]
 TEST_ADDRESS = "10.0.0.1"
 ISSUER, DIRECT, BALANCED = f"https://{TEST_ADDRESS}:8443", f"https://{HOST}:9680", f"https://{HOST}"
 RESOLVER = f"--host-resolver-rules=MAP {HOST}:9680 {ADDRESSES['a']},MAP {HOST}:443 {TEST_ADDRESS}"
 
 
 def follow_setup(machines, authority):
-    commands = commands_in("sign-in.md", "Set it up")
+    commands = commands_in("sign-in.md", "Set up OpenID Connect")
     assert len(re.findall(r"^\d\. ", SETUP, re.MULTILINE)) == 2 and len(commands) <= 5  # signing in is a further step
     (machines.home("a") / "client-secret").write_text(CLIENT_SECRET)
     table = dedent(re.search(r"```toml(.*?)```", SETUP, re.DOTALL)[1]).replace("https://login.example.edu", ISSUER)

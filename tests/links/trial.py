@@ -69,7 +69,7 @@ def run_trial(
 ) -> Trial:
     """Inject a topology's faults once into a cluster that is in sync. The seed determines all random choices.
 
-    Raises CommandExit if a process exits unexpectedly or the cluster does not recover, and UnsupportedHost.
+    Raises OperationError if a process exits unexpectedly or the cluster does not recover, and UnsupportedHost.
     """
     scene = prepare_fault_context(lab, cluster, random.Random(f"{topology.name} {seed}"))
     poll_until(lambda: are_servers_converged(lab.config, scene.epoch), HEALED_WITHIN_S, ())

@@ -3,6 +3,17 @@
 Each action takes the state and the acting server, and returns the next state, or raises NotAllowed. There are no
 clocks: an action that a timeout or a closed connection triggers in the real code may happen here at any time. Pre-votes
 only delay such actions, so they do not appear either.
+
+rule    actions                        code in es/replication/
+R1      append, commit, answer_write   primary.py: _seal_batch, _advance_commit_point
+R2      acknowledge                    backup.py: _acknowledge
+R3, R4  shrink, start_join, grow       primary.py: _start_join_if_ready, _request_in_sync_change
+R5      promise, claim, grant          replica.py: _promise_next_epoch, _send_primary_claim; witness.py
+R6      adopt, step_down               replica.py: _on_register, _step_down
+R7      receive_read, send_beacon,     primary.py: _serve_reads; read_queue.py, beacons.py
+        acknowledge_beacon,
+        answer_read
+R8      copy_log, learn_commit         backup.py: _append_or_replace, _advance_commit_point
 """
 
 from __future__ import annotations

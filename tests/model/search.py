@@ -48,8 +48,10 @@ REJOIN = Bounds(epochs=2, batches=3)
 HANDOVER = Bounds(epochs=2, batches=2, handovers=1)
 NEW_DISK = Bounds(epochs=2, batches=1, disks=1)
 THREE_SERVERS = Bounds("abc", "bc", epochs=1, batches=2)
+HANDOVER_READ = Bounds(epochs=1, batches=2, reads=1, beacons=1, handovers=1)
+THREE_SERVERS_READ = Bounds("abc", "bc", epochs=1, batches=1, reads=1, beacons=1)
 
-BOUNDS = (READS, JOIN, REJOIN, HANDOVER, NEW_DISK, THREE_SERVERS, CRASH)
+BOUNDS = (READS, JOIN, REJOIN, HANDOVER, HANDOVER_READ, NEW_DISK, THREE_SERVERS, THREE_SERVERS_READ, CRASH)
 LARGE_BOUNDS = (
     Bounds(epochs=4, batches=3),
     Bounds(epochs=2, batches=2, disks=1),
@@ -58,7 +60,6 @@ LARGE_BOUNDS = (
     Bounds(epochs=2, batches=3, reads=1, beacons=1),
     Bounds(epochs=1, batches=2, reads=1, beacons=1, crashes=1),
     Bounds("abc", "bc", epochs=2, batches=2),
-    Bounds("abc", "bc", epochs=1, batches=1, reads=1, beacons=1),
 )
 
 WRITES_IN_PROGRESS = 2

@@ -5,7 +5,18 @@ from __future__ import annotations
 import pytest
 
 from tests.model.protocol import Rule
-from tests.model.search import BOUNDS, CRASH, JOIN, NEW_DISK, READS, REJOIN, Bounds, search
+from tests.model.search import (
+    BOUNDS,
+    CRASH,
+    HANDOVER_READ,
+    JOIN,
+    NEW_DISK,
+    READS,
+    REJOIN,
+    THREE_SERVERS_READ,
+    Bounds,
+    search,
+)
 
 COUNTEREXAMPLES = {
     Rule.OWN_FLUSH: (CRASH, "I4"),
@@ -43,6 +54,12 @@ def test_no_state_violates_an_invariant(bounds):
 def test_breaking_a_rule_gives_a_counterexample(rule):
     bounds, invariant = COUNTEREXAMPLES[rule]
     assert str(search(bounds, rule).violation).startswith(invariant)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", [HANDOVER_READ, THREE_SERVERS_READ], ids=str)
+def test_the_bounds_are_large_enough_for_a_stale_read(bounds):
+    assert search(bounds, Rule.CONFIRM_READ).violation.startswith("I6")
 
 
 def test_without_the_witness_an_epoch_has_two_primaries():

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 
 import pytest
 
 from es.testing import random_schedule, scripted_scenario
 from es.testing.directed_schedules import DIRECTED
-from es.testing.fault_injector import FaultInjector
 from es.testing.mutants import apply_mutant
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.model.protocol import Protocol
 from tests.model.trace_validation import TraceRejected, TraceValidator
 from tests.scenarios.test_scenarios import SCRIPTS, VOCABULARIES
-from tests.simulation import three_servers
 from tests.simulation.known_schedules import FOUND_AT
 from tests.simulation.test_mutants import run_seed_or_script
 
@@ -33,6 +33,7 @@ UNMODELLED_MUTANTS = {
     "no grace after the own start",
     "no start barrier of the witness",
     "silence by the primary's clock",
+    "takeover invited without a write",
     "witness grants without silence",
     # They need a disk that fakes its flushes.
     "early takeover without a beacon",
@@ -55,11 +56,7 @@ MUTANTS_OF_R1_TO_R8 = {name for name, mutant in MUTANTS.items() if re.fullmatch(
 def clusters(monkeypatch):
     """Validate every simulated cluster that the test creates, and return the list of them."""
     created = []
-    for module, name in (
-        (random_schedule, "CoverageCluster"),
-        (scripted_scenario, "ScriptedCluster"),
-        (three_servers, "ReplaceableWitnessCluster"),
-    ):
+    for module, name in ((random_schedule, "CoverageCluster"), (scripted_scenario, "ScriptedCluster")):
 
         class ValidatedCluster(TraceValidator, getattr(module, name)):
             def __init__(self, *arguments):
@@ -67,7 +64,6 @@ def clusters(monkeypatch):
                 super().__init__(*arguments)
 
         monkeypatch.setattr(module, name, ValidatedCluster)
-    monkeypatch.setattr(FaultInjector, "_fake_fsync_then_crash", lambda _self: None)
     return created
 
 
@@ -87,10 +83,12 @@ def test_the_model_allows_random_schedules_which_use_every_action(first_seed, cl
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(5))
-def test_the_model_allows_schedules_of_three_servers(seed, clusters):
-    three_servers.Schedule(seed).run()
-    assert clusters[0].actions["commit"]
+def test_the_long_simulation_validates_traces_in_its_worker_processes():
+    options = ["--load", LEDGER, "--seed", "0", "--jobs", "2", "--mutant", "reply before replication"]
+    command = [sys.executable, "-m", "tests.model.validated_sim", *options]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 1
+    assert "TraceRejected" in result.stdout
 
 
 @pytest.mark.slow

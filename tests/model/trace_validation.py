@@ -1,7 +1,7 @@
 """Check that every step of the simulated, real replicas is a sequence of the model's actions.
 
 The effects of each step are translated into actions, which the model must allow. Afterwards, both must have the same
-epoch, promise, log, commit point and role.
+epoch, promise, log, commit point and role. Validation ends at the first fault that the model does not cover.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from tests.model.search import describe_step, take_step
 from tests.model.state import Register, Server, State
 
 
-class TraceRejected(Exception):
+class TraceRejected(AssertionError):
     """A replica did something that the model does not allow."""
 
 
@@ -26,6 +26,7 @@ class TraceValidator:
 
     def __init__(self, *arguments):
         self.state = None
+        self.is_modelled = True
         self.actions = Counter()
         self._run_by_author = {}
         self._modelled_writes = set()
@@ -34,6 +35,8 @@ class TraceValidator:
         super().__init__(*arguments)
 
     def act(self, action, name, *arguments):
+        if not self.is_modelled:
+            return
         try:
             self.state = take_step(Protocol(), self.state, action, name, *arguments)
             check_invariants(self.state)
@@ -82,6 +85,14 @@ class TraceValidator:
         super().wipe(name)
         self.act("replace_disk", name)
 
+    def fake_fsync(self, name, duration_us):
+        self.is_modelled = False
+        super().fake_fsync(name, duration_us)
+
+    def replace_witness(self, **options):
+        self.is_modelled = False
+        super().replace_witness(**options)
+
     def _store_register(self, register):
         self.act("grant", "w", self.to_model(register))
         super()._store_register(register)
@@ -96,7 +107,7 @@ class TraceValidator:
             queue = getattr(replica.leading, queue_name, ())
             length = len(queue)
             refusal = method(*arguments)
-            if len(queue) > length and node.name not in self.lease_servers:
+            if self.is_modelled and len(queue) > length and node.name not in self.lease_servers:
                 answer = queue[-1].answer
                 self.act("receive_read", node.name, replica.node.fold.seq if method_name == "submit" else answer.seq)
                 # Keeping the answer prevents the reuse of its id.
@@ -106,6 +117,11 @@ class TraceValidator:
         setattr(replica, method_name, call_and_record)
 
     def _run_effects(self, node, effects):
+        if self.is_modelled:
+            self._follow_step(node, effects)
+        super()._run_effects(node, effects)
+
+    def _follow_step(self, node, effects):
         for effect in effects:
             match effect:
                 case PersistWrite():
@@ -120,7 +136,6 @@ class TraceValidator:
         if self.state.server(node.name).primary and not is_primary(node):
             self.act("step_down", node.name)
         self._compare_states(node)
-        super()._run_effects(node, effects)
 
     def _follow_write(self, node, effect):
         server, records, batches = self.state.server(node.name), dict(effect.write.records), effect.write.batches

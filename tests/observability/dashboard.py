@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 import math
 import time
+from collections.abc import Mapping
 from itertools import pairwise
+from typing import Any
 from urllib.parse import urlencode
 from urllib.request import urlopen
 
-from ops.cluster.prometheus.command import INTERVAL_S
+from ops.commands.cluster.prometheus import INTERVAL_S
 from tests.observability.queries import GRAFANA, interpolate, panels
 from tests.waiting import WITHIN_S
 
@@ -22,7 +24,7 @@ STEPS_S = (1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1_200, 1_800, 3_600,
 """Grafana divides the range by the panel's width and rounds to the nearest of these."""
 
 
-def find_panel(board, title):
+def find_panel(board: str, title: str) -> Mapping[str, Any]:
     return next(panel for panel in panels(GRAFANA / "dashboards" / f"{board}.json") if panel["title"] == title)
 
 

@@ -13,7 +13,7 @@ from urllib.request import urlopen
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from ops.cluster.prometheus.command import INTERVAL_S
+from ops.commands.cluster.prometheus import INTERVAL_S
 from tests.process.running_cluster import metrics
 from tests.waiting import WITHIN_S
 

@@ -132,11 +132,15 @@ def test_failover_times_and_latencies_match_the_measurements_of_a_client(tmp_pat
         )
         measured_s, exported_s = [], []
         for time_failover in failovers:
-            outages_before_s = faculty_outages_s(running)
+            outages_before_s, results_before = faculty_outages_s(running), len(client.results)
             measured_s.append(time_failover())
             running.wait_ready()
             exported_s.append(last_failover_s(running.active()["http"]))
             check_faculty_outage(running, faculty_outages_s(running) - outages_before_s, exported_s[-1])
+
+        # The last failover was the freeze. Every client's request was pending, so the slowest is the faculty's too.
+        longest_s = max(result.seconds for result in client.results[results_before:])
+        assert longest_s - TOLERANCE_S <= failover_wait_s(running.ready["faculties"][0]["http"]) <= longest_s
 
         latencies_s, shown_s = wait_for(lambda: read_system_page(browser, len(client.results)), "every request")
         print(f"\nfailovers: client {measured_s}, metrics {exported_s}, page {shown_s}")  # noqa: T201
@@ -149,6 +153,13 @@ def test_failover_times_and_latencies_match_the_measurements_of_a_client(tmp_pat
             print(f"p{percent}: client {client_s:.4f}, page {page_s}")  # noqa: T201
             assert max(0, client_s - slack_s) < page_s * ROUNDING
             assert page_s <= client_s * ROUNDING
+
+
+def failover_wait_s(http):
+    """Return the wait that a process exports for the latest change of primary."""
+    prefix = 'aulario_failover_wait_seconds{epoch="'
+    waits_s = {int(name[len(prefix) : -2]): value for name, value in metrics(http).items() if name.startswith(prefix)}
+    return waits_s[max(waits_s)]
 
 
 def faculty_outages_s(running):

@@ -15,12 +15,12 @@ from click.testing import CliRunner
 
 from ops.chat.bootstrap import ensure_chat_directory
 from ops.cli import cli
-from ops.cluster.prometheus import command
-from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, prometheus_port
+from ops.commands.cluster import prometheus as command
+from ops.commands.cluster.prometheus import INTERVAL_S, grafana_command, prometheus_port
 from ops.config.directory import prepare_cluster
+from ops.errors import UNREACHABLE, OperationError
 from ops.lab.scratch_directory import find_free_base_port
 from ops.launch.console import print_grafana_command
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.observability.promtool import check_rule_tests
 from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY
 
@@ -47,9 +47,9 @@ tests:
 """
 
 
-def command_error(*arguments: object) -> CommandExit:
+def command_error(*arguments: object) -> OperationError:
     result = CliRunner().invoke(cli, list(map(str, arguments)), standalone_mode=False)
-    assert isinstance(result.exception, CommandExit), result.output
+    assert isinstance(result.exception, OperationError), result.output
     return result.exception
 
 
@@ -59,7 +59,7 @@ def test_missing_prometheus_binary_starts_nothing(
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     error = command_error(*verb, "--dir", tmp_path / "c")
-    assert error.exit_code == UNREACHABLE
+    assert error.kind == UNREACHABLE
     assert str(error) == "`prometheus` was not found in PATH; install it: apt-get install prometheus"
     assert not (tmp_path / "c" / "run").exists()
 
@@ -72,7 +72,7 @@ def test_port_in_use_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     with socket.create_server(("127.0.0.1", prometheus_port(config))):
         error = command_error("prometheus", "--dir", tmp_path / "c")
     assert str(error) == f"prometheus cannot listen on 127.0.0.1:{prometheus_port(config)}: Address already in use"
-    assert error.exit_code == UNREACHABLE
+    assert error.kind == UNREACHABLE
 
 
 def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(tmp_path: Path) -> None:

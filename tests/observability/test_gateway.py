@@ -14,10 +14,10 @@ from prometheus_client import CollectorRegistry, Gauge, generate_latest
 from nodes.config.cluster import http_address
 from nodes.process.exporter import HttpExporter
 from ops.chat.bootstrap import ensure_chat_directory
-from ops.cluster.prometheus import gateway as gateway_module
-from ops.cluster.prometheus.gateway import MetricsGateway
 from ops.config.directory import config_in_force, prepare_cluster
 from ops.lab.scratch_directory import find_free_base_port
+from ops.web import metrics_gateway as gateway_module
+from ops.web.metrics_gateway import MetricsGateway
 from tests.waiting import WITHIN_S
 
 

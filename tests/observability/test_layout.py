@@ -85,7 +85,7 @@ def test_every_column_of_the_failover_table_fits():
     headings = [
         organize["renameByName"][name] for name in sorted(organize["indexByName"], key=organize["indexByName"].get)
     ]
-    assert headings == ["When", "Total", "Detect", "Promote", "Primary", "Epoch"]
+    assert headings == ["When", "Clients", "Servers", "Detect", "Promote", "Primary", "Epoch"]
     assert organize["excludeByName"] == {"Time": True, "cluster": True}
     default_px = table["fieldConfig"]["defaults"]["custom"]["minWidth"]
     widths = [overrides(table, {"id": "byName", "options": name}).get("custom.width", default_px) for name in headings]

@@ -26,8 +26,8 @@ from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurren
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
-from ops.cluster.prometheus.command import is_ready
 from ops.cluster.status_polling import fetch_status
+from ops.commands.cluster.prometheus import is_ready
 from ops.config.directory import read_process_ids
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import (
@@ -68,6 +68,8 @@ def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
         killed = running.active()
         await_scrapes_and_rules(url)
         check_allocation_panels(url, replies)
+        # Panels omit what a process answered before its first scrape.
+        wait_for(lambda: fetch_status(web_interfaces(running.config)[0].url), "an HTTP response after a scrape")
 
         running.kill(killed["pid"])
         replies += send_requests(running)
@@ -75,7 +77,7 @@ def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
         await_scrapes_and_rules(url)
         check_allocation_panels(url, replies)
         check_latency_panels(url, running, replies)
-        check_failover_panels(url, running, survivor)
+        check_failover_panels(url, running, survivor, replies)
         check_lag_panel(url, killed, survivor)
         check_every_query_has_numbers(url)
         check_alerts(url)
@@ -151,7 +153,7 @@ def bucket_s(latency_us):
     return bounds_us[index - 1] / 1e6, bounds_us[index] / 1e6
 
 
-def check_failover_panels(url, running, survivor):
+def check_failover_panels(url, running, survivor, replies):
     server = metrics(survivor["http"])
     assert [server[f'rsm_failover_seconds_count{{phase="{phase}"}}'] for phase in PHASES] == [1, 1, 1]
     took_s = {phase: server[f'rsm_failover_seconds_sum{{phase="{phase}"}}'] for phase in PHASES}
@@ -168,9 +170,13 @@ def check_failover_panels(url, running, survivor):
     assert logged["promote_ms"] <= took_s["promote"] * 1_000, "the logged time ends before the first commit"
 
     total_s = sum(value for name, value in server.items() if name.startswith("rsm_recent_failover_seconds"))
+    # The requests were sent at once after the kill, so the slowest one is the one that waited for the new primary.
+    slowest_s = max(reply.us for reply in replies) / 1e6
     for range_s in RANGES_S:
         assert failover_table(url, range_s) == [pytest.approx(total_s)]
-        assert stat(url, "cluster", "Last failover took", range_s) == pytest.approx(total_s)
+        waits_s = [values[0] for _, values in query(url, "cluster", "Failovers", range_s, ref="B")]
+        assert all(wait_s <= slowest_s for wait_s in waits_s)
+        assert stat(url, "cluster", "Last failover took", range_s) == pytest.approx(max([total_s, *waits_s]))
         assert stat(url, "cluster", "Failovers, 24 h", range_s) == 1
 
     outages_s = []
@@ -185,8 +191,8 @@ def check_failover_panels(url, running, survivor):
 
 
 def failover_table(url, range_s):
-    """Return the "Total" column of the table of failovers."""
-    return [values[0] for _, values in query(url, "cluster", "Failovers", range_s, ref="B")]
+    """Return the "Servers" column of the table of failovers."""
+    return [values[0] for _, values in query(url, "cluster", "Failovers", range_s, ref="C")]
 
 
 def check_lag_panel(url, killed, survivor):
@@ -206,11 +212,15 @@ def check_every_query_has_numbers(url):
     for expression in (*panel_expressions(boards), *recording_expressions()):
         needs_other_cluster = OF_ENGINE in expression.expr or "chat_messages" in expression.expr
         # BackupMissing would take a minute to fire. test_panel_values.py checks this annotation in simulated time.
-        if not needs_other_cluster and not expression.where.endswith("annotation Critical alerts"):
+        needs_a_minute = expression.where.endswith("annotation Critical alerts")
+        # The failover may end before the first request arrives. `check_failover_panels` checks this column.
+        needs_waiting_client = expression.where == "cluster: Failovers" and "failover_wait" in expression.expr
+        if not (needs_other_cluster or needs_a_minute or needs_waiting_client):
             expressions.append(expression)
     assert len(expressions) > 80
     missing = [expression for expression in expressions if not numbers(url, expression.expr)]
-    wait_for(lambda: not empty(url, missing), f"numbers: {empty(url, missing)}")
+    for expression in missing:  # one at a time, because a rate may end before a rule's next evaluation
+        wait_for(lambda expression=expression: not empty(url, [expression]), f"numbers in {expression.where}")
 
 
 def check_alerts(url):
@@ -229,7 +239,9 @@ def check_alerts(url):
 
 
 def check_exposed_metrics(endpoints):
-    assert exposed_metrics(endpoints, "rsm_", "aulario_") == documented_metrics("rsm|aulario") - {OF_ENGINE}
+    # This metric exists only if a request spanned the failover. test_against_client.py checks it.
+    exposed = exposed_metrics(endpoints, "rsm_", "aulario_") | {"aulario_failover_wait_seconds"}
+    assert exposed == documented_metrics("rsm|aulario") - {OF_ENGINE}
     assert unexplained_label_values(endpoints) == set()
     for http in endpoints:
         with urlopen(f"{http}/metrics", timeout=WITHIN_S) as answer:

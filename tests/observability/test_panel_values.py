@@ -68,16 +68,51 @@ def test_failover_panel_shows_separate_durations_of_close_failovers_for_fifteen_
         inputs,
         [
             *(
-                shows("cluster: Failovers", at_s, (4.5, first), (0.625, second), ref=1, range_s=15 * DAY_S)
+                shows("cluster: Failovers", at_s, (4.5, first), (0.625, second), ref=2, range_s=15 * DAY_S)
                 for at_s in (3_600, 7 * DAY_S + 777, 15 * DAY_S)
             ),
-            shows("cluster: Failovers", 7_200, ref=1),  # still exported, but not in the last 30 minutes
+            shows("cluster: Failovers", 7_200, ref=2),  # still exported, but not in the last 30 minutes
             shows("cluster: Last failover took", 14 * DAY_S, (0.625, second)),
             shows("cluster: Last failover was", 14 * DAY_S, 3_240_000),
             shows("cluster: Failovers, 24 h", DAY_S, 2),
             shows("cluster: Failovers, 24 h", DAY_S + 3_600, 0),
         ],
     )
+
+
+def test_failover_tile_shows_the_longest_wait_of_a_request_that_spanned_the_failover(check):
+    def wait(instance, epoch, samples):
+        return series("aulario_failover_wait_seconds", instance, samples, epoch=epoch)
+
+    spanned, joined_late, idle = ({"epoch": epoch, "primary": "b"} for epoch in (3, 5, 7))
+    inputs = [
+        *failover("server-b", 3, 50, 0.25, 0.25, "_ {}x5"),
+        wait("faculty-1", 3, "_ 0.75 stale"),
+        wait("web-a", 3, "_ 0.625x5"),
+        wait("web-a", 4, "_ _ 9x4"),  # a switchover
+        *failover("server-b", 5, 170, 0.25, 0.125, "_x3 {}x3"),
+        wait("faculty-2", 5, "_x3 0.125x3"),
+        *failover("server-b", 7, 230, 0.125, 0.125, "_x4 {}x2"),
+    ]
+    tile = "cluster: Last failover took"
+    expectations = [
+        shows(tile, 120, (0.75, spanned)),
+        shows(tile, 180, (0.375, joined_late)),
+        shows(tile, 240, (0.25, idle)),
+        shows("cluster: Failovers", 240, (0.75, spanned), (0.125, joined_late), ref=1),
+    ]
+    check("1m", inputs, expectations)
+
+
+def test_only_faculties_that_have_responded_are_shown_as_down(check):
+    inputs = [series("up", "server-a", "1x5"), series("up", "faculty-1", "0 0 1 0x2"), series("up", "faculty-2", "0x5")]
+    expectations = [
+        shows("cluster: Processes down", 60, 0),
+        shows("cluster: Witness and faculties", 60, ref=2),
+        shows("cluster: Processes down", 300, 1),
+        shows("cluster: Witness and faculties", 300, (-1, {"instance": "faculty-1"}), ref=2),
+    ]
+    check("1m", inputs, expectations, rules=True)
 
 
 def server(name, role, up="1+0x5", lag=0, **gauges):

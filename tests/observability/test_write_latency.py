@@ -14,6 +14,7 @@ import pytest
 from nodes.process.histogram import LEG_BOUNDS_US
 from tests.api.browser import Browser
 from tests.api.client import running_api
+from tests.configured_rooms import configured_rooms
 from tests.observability.dashboard import RANGES_S, find_panel, query, stat
 from tests.observability.queries import interpolate, the_value
 from tests.observability.test_live import await_scrapes_and_rules
@@ -27,9 +28,10 @@ PAUSE_S = 2
 
 
 def test_panels_agree_with_the_clients(tmp_path):
-    with running_api(tmp_path / "c", "--faculties", 1, "--profile", "slow", "--observe") as api:
+    rooms = configured_rooms(tmp_path)["AULARIO_CATALOG"]
+    with running_api(tmp_path / "c", "--faculties", 1, "--profile", "slow", "--observe", "--rooms", rooms) as api:
         url = api.cluster.ready["prometheus"]["url"]
-        import_and_undo(api, tmp_path / "list.csv")
+        import_and_undo(api, tmp_path / "list.csv", url)
         wait_for(lambda: stat(url, "cluster", "Latency, median", RANGES_S[0]), "a latency after commands alone")
         api.run("term", "rules", "T", "--open-to", "everyone")
         api.run("room", "close", "B02-C01", "--term", "T", "--reason", "paint")
@@ -58,16 +60,18 @@ def test_panels_agree_with_the_clients(tmp_path):
         check_longest_pause(api.cluster)
 
 
-def import_and_undo(api, path):
+def import_and_undo(api, path, url):
     path.write_text("Room;Seats\nB01-C01;30\nB02-C01;30\n")
     api.run("term", "open", "T", "--rooms", path, "--yes")
     api.run("term", "dates", "T", "2040-09-03", "2040-12-14")
     rows = ["Course;Students;Hours", "Algebra;10;Mo 8-10", "Biology;10;Tu 8-10", "Chemistry;10;We 8-10"]
+    writes_before = count_headline_writes(url)
     for lines in (rows, rows[:-1]):
         path.write_text("\n".join(lines))
         api.run("import", path, "--faculty", 1, "--term", "T", "--yes", "--release-missing")
     [started] = api.rows("log", "tail", "--kind", "imports", "-n", 1)
     api.run("undo-import", started["body"]["import_id"], "--yes")
+    assert count_headline_writes(url) - writes_before == 2, "an import counts once, however many rows it changes"
 
 
 def write_through_api(api, coordinator, lecturer):

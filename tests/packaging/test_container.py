@@ -15,11 +15,12 @@ import click
 import pytest
 from packaging.requirements import Requirement
 
+from nodes.config.schema import SCALARS
 from nodes.config.web_interfaces import PAGES_PORT as WEB_PORT
 from ops.cli import cli
-from ops.cluster.prometheus import command as prometheus
 from ops.cluster.prometheus.rules import RULE_FILES, render_rules_yml
 from ops.cluster.supervisor import STOP_WITHIN_S
+from ops.commands.cluster import prometheus
 from ops.config.directory import prepare_cluster
 from tests.packaging.test_lock import pinned
 from tests.waiting import WITHIN_S
@@ -72,7 +73,7 @@ def test_the_tour_service_is_optional_and_keeps_its_cluster_out_of_the_volume():
     service = SERVICES["tour"]
     options = options_of(json.loads(only_match(r"command: (.+)", service)))
     assert "profiles: [tour]" in service and "volumes: []" in service
-    assert options["directory"] == Path(only_match(r"AULARIO_DIR=(.+)", service)), "the health check reads it"
+    assert options["directory"] == Path(only_match(r"AULARIO_DIR: (.+)", service)), "the health check reads it"
     assert options["directory"].parent == Path(only_match(r"tmpfs:\n +- (.+)", SERVICES["aulario"]))
 
 
@@ -88,8 +89,15 @@ def test_compose_stop_grace_period_exceeds_the_cluster_shutdown_timeout():
 
 
 def test_the_time_zone_variable_sets_the_zone(tmp_path, monkeypatch):
-    monkeypatch.setenv(only_match(r"- (AULARIO_\w+)", SERVICES["aulario"]), "America/Bogota")
+    monkeypatch.setenv(only_match(r"(AULARIO_\w*ZONE):", SERVICES["aulario"]), "America/Bogota")
     assert prepare_cluster(tmp_path, faculties=0, overrides={}).time_zone == "America/Bogota"
+
+
+def test_both_services_receive_every_timing_variable():
+    variables = {"AULARIO_" + key.replace(".", "_").upper() for key in SCALARS if key.startswith("timing.")}
+    assert "AULARIO_TIMING_PROFILE" in variables
+    assert set(re.findall(r"^ +(AULARIO_TIMING_\w+):$", SERVICES["aulario"], re.MULTILINE)) == variables
+    assert only_match(r"environment: &(\w+)", SERVICES["aulario"]) == only_match(r" {6}<<: \*(\w+)", SERVICES["tour"])
 
 
 @pytest.mark.parametrize("service", ["prometheus", "grafana"])

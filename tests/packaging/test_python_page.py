@@ -14,6 +14,7 @@ from tests.process import running_cluster
 PAGE = (REPOSITORY / "docs/reference/python.md").read_text()
 FIRST, *WRITING, AUDIT = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 [README] = re.findall(r"```python\n(.*?)```", (REPOSITORY / "README.md").read_text(), re.S)
+SCRIPTS = [REPOSITORY / "docs" / path for path in re.findall(r"\]\(\.\./(examples/\w+\.py)\)", PAGE)]
 
 WATCHED = """
 import asyncio, os, signal, sys, time
@@ -81,9 +82,13 @@ def test_strict_mypy_accepts_the_examples_but_no_wrong_type(from_wheel, tmp_path
     (tmp_path / "script.py").write_text("".join([FIRST, *WRITING, AUDIT, README, 'client.book("A", faculty="1")']))
     command = [sys.executable, "-m", "mypy", "--strict", "--python-executable", from_wheel.directory / "bin/python"]
     process = subprocess.run(
-        [*command, "script.py"], cwd=tmp_path, env=from_wheel.environ, capture_output=True, text=True
+        [*command, "script.py", *SCRIPTS], cwd=tmp_path, env=from_wheel.environ, capture_output=True, text=True
     )
     assert 'Argument "faculty"' in process.stdout and "Found 1 error" in process.stdout, process.stdout
+
+
+def test_scripts_are_short():
+    assert [len(path.read_text().splitlines()) < 30 for path in SCRIPTS] == [True] * 3
 
 
 @pytest.mark.parametrize("name", aulario.__all__)

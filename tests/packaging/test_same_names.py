@@ -67,7 +67,9 @@ def test_cluster_runs_when_third_party_packages_have_the_same_names(shared: Envi
 
 
 def test_installed_dashboards_are_at_the_path_that_up_prints(from_wheel: Environment) -> None:
-    code = "from ops.cluster.prometheus.command import grafana_command; print(grafana_command('http://127.0.0.1:9690'))"
+    code = (
+        "from ops.commands.cluster.prometheus import grafana_command; print(grafana_command('http://127.0.0.1:9690'))"
+    )
     (volume,) = (word for word in from_wheel.run("python", "-c", code).stdout.split() if word.endswith(":z,ro"))
     assert (Path(volume.partition(":")[0]) / "dashboards/cluster.json").is_file()
 

@@ -11,6 +11,7 @@ from contextlib import ExitStack
 
 import pytest
 
+from tests.configured_rooms import configured_rooms
 from tests.process.running_cluster import RunningCluster, cluster
 from tests.process.verdict import Journal, check
 from tests.process.wire_client import Clients, new_id, wire_clients
@@ -50,17 +51,19 @@ def running(
     if request.config.getoption("--engine") and "--engine" not in options:
         options = (*options, "--engine")
     settings = getattr(request.module, "SETTINGS", None)
+    directory = tmp_path_factory.mktemp("c") / "c"
+    if getattr(request.module, "HAS_CONFIGURED_ROOMS", False):
+        settings = (settings or {}) | configured_rooms(directory.parent)
     with ExitStack() as stack:
         if group_of(request.node.nodeid) == SHARED:
             assert not hasattr(request.module, "CLUSTER") and settings is None, "a shared cluster has default options"
             if not _shared:
-                _shared.append(_open.enter_context(cluster(tmp_path_factory.mktemp("c") / "c", *options)))
+                settings = configured_rooms(directory.parent)
+                _shared.append(_open.enter_context(cluster(directory, *options, settings=settings)))
             (module_cluster,) = _shared
             module_cluster.wait_ready()
         else:
-            module_cluster = stack.enter_context(
-                cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings)
-            )
+            module_cluster = stack.enter_context(cluster(directory, *options, settings=settings))
         yield module_cluster
         check(module_cluster, journal)
 

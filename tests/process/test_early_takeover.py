@@ -1,10 +1,11 @@
-"""A backup takes over at once if the primary's process exits, but not if only its connections close (R5)."""
+"""A server is left behind at once if its process exits, but not if only its connections close (R5, R12)."""
 
 from __future__ import annotations
 
 import signal
 import time
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
@@ -48,42 +49,70 @@ def test_backup_takes_over_from_a_killed_primary_without_a_timeout(tmp_path, sec
         book(running)
         running.kill(running.active()["pid"])
         successor = running.active()["name"]
-        [takeover] = [epoch for epoch in epochs(running) if epoch["cause"] == "failover"]
+        # The new primary stores its commit point, up to which its log is exported, shortly after it takes over.
+        [takeover] = wait_for(lambda: [each for each in epochs(running) if each["cause"] == "failover"], "the epoch")
         assert takeover["silence_ms"] < GRACE_MS / 2
         log = (log_directory(running.directory) / f"server-{successor}.log").read_text()
         assert log.index("lost contact with the primary") < log.index("took over as primary")
 
 
-def test_reset_connections_cause_no_failover(tmp_path):
+def count_connections(endpoint):
+    """Count the established TCP connections to a local endpoint."""
+    port = f":{int(endpoint.rpartition(':')[2]):04X}"
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    return sum(row[2].endswith(port) and row[3] == "01" for row in rows)
+
+
+@pytest.mark.parametrize("servers", [2, 3])
+def test_killed_backups_are_removed_without_a_timeout(tmp_path, servers):
+    hour_ms = 3_600_000
+    settings = {f"AULARIO_TIMING_{name}_MS": str(hour_ms) for name in ("SHRINK", "GRACE")}
+    with cluster(tmp_path / "c", "--faculties", 0, "--servers", servers, settings=settings) as running:
+        primary = running.active()["name"]
+        # A backup can be in sync before the primary has connected to its beacons, and only that reveals its exit.
+        endpoints = [server.beacons for server in running.config.servers]
+        wait_for(lambda: all(count_connections(each) == servers - 1 for each in endpoints), "the beacons' connections")
+        for server in running.complete_status()["servers"]:
+            if server["name"] != primary:
+                running.kill(server["pid"])
+        wait_for(lambda: running.active()["in_sync"] == [primary], "the removal of the backups")
+
+
+def test_reset_connections_start_no_epoch(tmp_path):
     with settled_cluster(tmp_path) as running:
+        causes = epoch_causes(running)
         for _ in range(5):
             if not reset_connections(running.config):
                 pytest.skip("resetting connections needs root and ss (iproute2)")
             book(running)
-        assert "failover" not in epoch_causes(running)
+        assert epoch_causes(running) == causes
 
 
 @pytest.mark.timing
-def test_reset_connections_cause_no_failover_while_the_primary_cannot_reconnect(tmp_path):
-    """A running primary reconnects too soon to show that a takeover needs a refused connection."""
+@pytest.mark.parametrize("role", ["active", "passive"])
+def test_reset_connections_start_no_epoch_while_a_server_cannot_reconnect(tmp_path, role):
+    """A running server reconnects too soon to show that only a refused connection counts as an exit."""
     with settled_cluster(tmp_path) as running:
-        running.kill(running.active()["pid"], signal.SIGSTOP)
+        causes = epoch_causes(running)
+        running.kill(getattr(running, role)()["pid"], signal.SIGSTOP)
         if not reset_connections(running.config):
             pytest.skip("resetting connections needs root and ss (iproute2)")
         time.sleep(GRACE_MS / 4_000)
         running.thaw()
         book(running)
-        assert "failover" not in epoch_causes(running)
+        assert epoch_causes(running) == causes
 
 
-def test_primary_that_reopens_its_ports_for_a_key_change_is_not_replaced(tmp_path):
+@pytest.mark.parametrize("name", ["a", "b"])
+def test_server_that_reopens_its_ports_for_a_key_change_is_not_left_behind(tmp_path, name):
     with settled_cluster(tmp_path) as running:
-        log = log_directory(running.directory) / "server-a.log"
+        causes = epoch_causes(running)
+        log = log_directory(running.directory) / f"server-{name}.log"
         for done in range(3):
-            assert aulario("keys", "rotate", "server:a", "--dir", running.directory).returncode == 0
+            assert aulario("keys", "rotate", f"server:{name}", "--dir", running.directory).returncode == 0
             wait_for(lambda done=done: log.read_text().count("sockets reopened") > done, "reopened sockets")
             book(running)
-        assert "failover" not in epoch_causes(running)
+        assert epoch_causes(running) == causes
 
 
 @pytest.mark.parametrize("primary", ["a", "b"])

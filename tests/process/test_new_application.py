@@ -53,3 +53,22 @@ def test_example_programs_print_the_documented_output(session: str, tmp_path: Pa
         raise
     expected = "\n".join([*(line for line in lines if not line.startswith("$ ")), ""])
     assert normalized(printed.replace(str(tmp_path), HOME)) == normalized(expected)
+
+
+def test_example_server_reads_the_timing_variables(tmp_path: Path) -> None:
+    (tmp_path / "cluster").mkdir()
+    (tmp_path / "cluster/aulario.toml").touch()
+    server = subprocess.run(
+        [sys.executable, PROGRAMS / "lockers_server.py", "a"],
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+        timeout=WITHIN_S,
+        env=environ({"AULARIO_TIMING_GRACE_MS": "100"}),
+    )
+    assert "AULARIO_TIMING_GRACE_MS: timing.lease_ms: must be < grace_ms" in server.stderr
+
+
+def test_page_shows_the_example_server_unchanged() -> None:
+    [listing] = re.findall(r"^```python\n(import os\n.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
+    assert (PROGRAMS / "lockers_server.py").read_text(encoding="utf-8").endswith(listing)

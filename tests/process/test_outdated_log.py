@@ -2,6 +2,7 @@
 
 import shutil
 from dataclasses import replace
+from uuid import uuid4
 
 import pytest
 from click.testing import CliRunner
@@ -55,12 +56,22 @@ def test_listing_for_a_date_only_warns(running, config_file):
     assert (result.returncode, result.stderr.count("may be outdated")) == (0, 1), result.stderr
 
 
+@pytest.mark.parametrize(
+    "listing", ["people list", "web token list", "term list", "term rules T", "term dates T", "allocations --term T"]
+)
+def test_listing_warns_once_and_keeps_stdout_clean(running, config_file, listing):
+    run(running, "people", "add", f"{uuid4().hex}@example.edu", "--as", "operator")
+    result = aulario(*listing.split(), "-o", "json", "--dir", config_file.parent)
+    assert (result.returncode, result.stderr.count("may be outdated")) == (0, 1), result.stderr
+    assert "outdated" not in result.stdout
+
+
 def test_import_that_cannot_plan_again_reports_what_it_booked(running, config_file, tmp_path, monkeypatch):
     send = BulkSubmission.send
 
-    def send_after_a_rival(submission):
+    def send_after_a_rival(submission, **options):
         book(running, "Rival", "Mo 8-12")
-        send(submission)
+        send(submission, **options)
 
     monkeypatch.setattr(BulkSubmission, "send", send_after_a_rival)
     sections = tmp_path / "list.csv"

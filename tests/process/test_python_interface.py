@@ -8,17 +8,20 @@ import signal
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
+from itertools import chain
 from uuid import uuid4
 
 import pytest
 
 import aulario
+from aulario._library.process import WorkerProcess
 from nodes.config.file import render_toml
 from nodes.keys.secret_keys import secret_path
 from nodes.rooms.principals import OPERATOR
+from tests.configured_rooms import configured_rooms
 from tests.process import running_cluster
 from tests.process.running_cluster import wait_for
 
@@ -27,7 +30,9 @@ MONDAYS = [date(2041, 3, 4), date(2041, 3, 11), date(2041, 3, 18)]
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
-    with running_cluster.cluster(tmp_path_factory.mktemp("c") / "c", "--faculties", 1, "--profile", "slow") as cluster:
+    home = tmp_path_factory.mktemp("c")
+    options = "--faculties", 1, "--profile", "slow"
+    with running_cluster.cluster(home / "c", *options, settings=configured_rooms(home)) as cluster:
         rooms = cluster.directory.with_name("rooms.csv")
         rooms.write_text("Room,Seats\nsmall,30\nlarge,100\n")
         run(cluster, "term", "open", "T", "--rooms", rooms, "--yes")
@@ -52,9 +57,9 @@ def name():
     return f"Course {uuid4()}"
 
 
-def connect_with(config, directory):
+def connect_with(config, directory, **options):
     (directory / "other.toml").write_text(render_toml(config, directory))
-    return aulario.connect(directory / "other.toml")
+    return aulario.connect(directory / "other.toml", **options)
 
 
 def test_accounts_are_set_and_removed(client, name):
@@ -62,6 +67,11 @@ def test_accounts_are_set_and_removed(client, name):
     assert client.bookings(program=name)[0].accounts == ("ana@example.edu",)
     with pytest.raises(aulario.InvalidArgument, match="accounts: Ruiz is not"):
         client.change(booked.id, faculty=1, accounts=["Ruiz"])
+    client.change(booked.id, faculty=1, when="Sa 6-7, Su 6-7")
+    client.change(booked.id, faculty=1, accounts=["bo@example.edu"], during="Sa 6-7")
+    last_meetings = client.meetings(booked.id, faculty=1)[-2:]
+    by_weekday = {f"{meeting.start:%a}": meeting.accounts for meeting in last_meetings}
+    assert by_weekday == {"Sat": ("bo@example.edu",), "Sun": ("ana@example.edu",)}
     client.change(booked.id, faculty=1, accounts=[])
     assert client.bookings(program=name)[0].accounts == ()
 
@@ -144,12 +154,35 @@ def test_wrong_argument_is_named_and_nothing_is_logged(client):
     assert list(client.events(after=last_event.seq - 1)) == [last_event]
 
 
+def test_worker_gives_events_to_a_program_that_outlived_an_upgrade(running, client):
+    """This is how the client of release 0.5.0 calls a worker."""
+    with closing(WorkerProcess(str(running.directory), "")) as worker:
+        chunks = iter(lambda: worker.call("next_events", {"after": 0}), [])
+        assert list(chain.from_iterable(chunks)) == list(client.events())
+
+
 def test_wrong_path_or_key_is_reported_at_once(running, tmp_path):
     for opener, path in ((aulario.connect, tmp_path), (aulario.open_log, running.directory)):
         with pytest.raises(aulario.InvalidArgument, match=r"^path: "):
             opener(path)
     with pytest.raises(aulario.Unavailable, match="nobody"):
         aulario.connect(running.directory, operator="nobody")
+
+
+def test_missing_public_keys_are_named_at_once(running, tmp_path):
+    keys = shutil.copytree(running.config.keys, tmp_path / "keys")
+    for path in (*keys.glob("allowed/server-*"), *keys.glob("allowed/faculty-*")):
+        path.unlink()
+    config, remedy = replace(running.config, keys=keys), f"copy the files in keys/allowed .* to {keys}/allowed"
+    with pytest.raises(aulario.Unavailable, match=f"no key of server:a or server:b .*{remedy}"):
+        connect_with(config, tmp_path)
+    command = running_cluster.aulario(
+        "release", uuid4(), "--faculty", 1, "--reason", "x", "--config", tmp_path / "other.toml"
+    )
+    assert command.returncode == 3 and "copy the files" in command.stderr
+    secret_path(keys, OPERATOR).unlink()
+    with connect_with(config, tmp_path) as client, pytest.raises(aulario.Unavailable, match=f"faculty:1 .*{remedy}"):
+        client.book("Art", faculty=1)
 
 
 def test_faculty_s_machine_without_a_log_can_write_but_not_read(running, tmp_path, name):
@@ -182,7 +215,7 @@ def test_outdated_log_is_readable_only_by_name(running, client, tmp_path, name):
 
 
 def test_client_recovers_from_the_death_of_its_worker(client, name):
-    worker = client._worker._process
+    worker = client._channels._idle[-1]._process
     worker.send_signal(signal.SIGSTOP)
     threading.Timer(1, worker.kill).start()
     with pytest.raises(aulario.UnknownOutcome, match="repeat the call with id=") as unknown:
@@ -202,6 +235,16 @@ def unable_to_commit(running):
     finally:
         running.thaw()
     running.wait_ready()
+
+
+def test_timeout_ends_a_call(running, client, name):
+    with aulario.connect(running.directory, timeout=0.5) as impatient:
+        impatient._channels._idle[-1]._process.send_signal(signal.SIGSTOP)
+        with pytest.raises(aulario.LogUnavailable, match="timed out"):
+            impatient.bookings()
+        with unable_to_commit(running), pytest.raises(aulario.UnknownOutcome, match="timed out"):
+            impatient.book(name, faculty=1, term="T", when="Sa 6-7", id=name)
+    assert client.book(name, faculty=1, term="T", when="Sa 6-7", id=name).status == "ACCEPTED"
 
 
 def test_call_that_timed_out_takes_effect_once(running, client, tmp_path, name):
@@ -233,13 +276,21 @@ def test_repeated_cancellation_sends_its_first_message_again(running, client, tm
 
 @pytest.mark.parametrize("count", [90, pytest.param(1_000, marks=[pytest.mark.prove, pytest.mark.timeout(600)])])
 def test_each_section_has_one_result_although_the_primary_is_killed_twice(running, client, name, count):
-    results = []
+    results, followed = [], []
+
+    def follow():
+        for event in client.events(follow=True):
+            followed.append(event)
+            if event.type == "Released" and event.body["reason"] == name:
+                return
 
     def book(numbers):
         for number in numbers:
             hour = 8 + number % 10
             results.append(client.book(name, faculty=1, term=name, when=f"Fr {hour}:00-{hour}:50", group=str(number)))
 
+    follower = threading.Thread(target=follow, daemon=True)
+    follower.start()
     with ThreadPoolExecutor(1) as pool:
         for numbers in (range(count // 2), range(count // 2, count)):
             primary = running.active()
@@ -251,7 +302,10 @@ def test_each_section_has_one_result_although_the_primary_is_killed_twice(runnin
             running.wait_ready()
     assert len(results) == count and len({result.receipt.epoch for result in results}) >= 3
     assert {each.id: each.receipt for each in client.bookings(term=name)} == {each.id: each.receipt for each in results}
+    client.release(results[0].id, faculty=1, reason=name)
+    wait_for(lambda: not follower.is_alive(), "the last event at the follower")
     events = list(client.events())
+    assert followed == events
     exported = map(json.loads, run(running, "log", "export", "-o", "json").splitlines())
     assert [(event.seq, event.body) for event in events] == [(event["seq"], event["body"]) for event in exported]
     confirmations = Counter(event.body["transaction_id"] for event in events if event.type == "Confirmed")

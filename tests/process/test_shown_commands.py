@@ -17,7 +17,6 @@ from tests.pseudo_terminal import pseudo_terminal
 
 PAGES = (
     "README.md",
-    "docs/reference/commands.md",
     "docs/operate/security.md",
     "docs/use/lists.md",
     "docs/use/terms.md",

@@ -20,10 +20,10 @@ from nodes.config.cluster import PROFILES
 from nodes.replication.digests.manager import MISMATCH, MISMATCH_RESOLVED
 from nodes.replication.snapshots.files import DIRECTORY
 from nodes.replication.snapshots.manager import FROM_THE_LOG
-from nodes.rooms.catalog_file import create_configured_machine
 from ops.cluster.launcher import RunningCluster, running_cluster
-from ops.cluster.prometheus.command import is_ready, prometheus_url
 from ops.cluster.supervisor import PLAIN, LaunchOptions
+from ops.commands.cluster.prometheus import is_ready, prometheus_url
+from ops.config.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config, log_directory
 from ops.lab.scratch_directory import find_free_base_port
 from tests.observability.queries import ask

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import fcntl
 import json
 import os
 import select
@@ -308,11 +309,13 @@ def test_signal_during_the_ready_line_is_a_normal_stop(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "aulario", "up", "-o", "json", *options]
     # The line does not fit in this pipe, so the command is still printing it when the signal arrives.
     with subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, pipesize=4096) as process:
+        pipe_bytes = fcntl.fcntl(process.stdout, fcntl.F_GETPIPE_SZ)
         try:
             assert select.select([process.stdout], [], [], WITHIN_S)[0], "no ready line in time"
         finally:
             process.terminate()
-            process.communicate(timeout=WITHIN_S)
+            printed, _ = process.communicate(timeout=WITHIN_S)
+    assert len(printed.splitlines()[0]) > pipe_bytes, "the ready line fits in the pipe; add faculties to lengthen it"
     assert process.returncode == 0
 
 

@@ -1,4 +1,4 @@
-"""`python -m tests.prove.all`: run every proof and print the table of docs/internals/reliability.md.
+"""`python -m tests.prove.all`: run every proof and print a table of the results (docs/internals/reliability.md).
 
 A proof is a long-running reliability check: a command that prints one JSON object. Running all of them at full length
 takes hours.
@@ -14,7 +14,8 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
-from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED
+from ops.commands.terminal.exit_codes import OK
+from ops.errors import INTEGRITY, REFUSED
 from tests.prove.command import start
 
 
@@ -38,18 +39,18 @@ PROOFS: Final = {
     "booking_edits": Proof("python -m tests.property.bookings.edits --count", 20_000, least=11),
     "past_meetings": Proof("python -m tests.property.bookings.whole_terms --count", 10_000, least=40),
     "failing_servers": Proof("python -m tests.links.failing_servers --count", 56),
-    "kill_primary": Proof("aulario drill kill-primary --cycles", 300, least=30),  # the README's failover time
+    "kill_primary": Proof("aulario drill kill-primary --cycles", 300, least=30),  # enough for a median
     "kill_primary_one_round_trip": Proof("aulario drill kill-primary --one-round-trip --cycles", 100),
     "freeze": Proof("aulario drill freeze --cycles", 20),
     "partition": Proof("aulario drill partition --cycles", 20),
     "rolling_restart": Proof("aulario drill rolling-restart --cycles", 10),
-    "upgrade": Proof("python -m tests.prove.upgrade --count", 7, least=7),
+    "upgrade": Proof("python -m tests.prove.upgrade --count", 8, least=8),
     "links": Proof("python -m tests.links.links --repeat", 20),
     "history": Proof("python -m tests.links.history.run --count", 1_200, least=60),
     "nats_cluster": Proof("python -m tests.links.nats_cluster --count", 60, least=6),
     "engine_schedules": Proof("python -m tests.simulation.engine_schedules --count", 10_000),
-    "sim": Proof("aulario sim --seeds", 50_000),
-    "sim_one_round_trip": Proof("aulario sim --one-round-trip --seeds", 10_000),
+    "sim": Proof("python -m tests.model.validated_sim --seeds", 50_000),
+    "sim_one_round_trip": Proof("python -m tests.model.validated_sim --one-round-trip --seeds", 10_000),
     "three_servers": Proof("python -m tests.simulation.three_servers --count", 10_000),
     "installations": Proof("python -m tests.prove.installations --count", 1),
     "acceptance": Proof("python -m tests.prove.acceptance --count", 10),

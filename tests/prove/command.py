@@ -13,10 +13,12 @@ from typing import NoReturn
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
+from ops.commands.terminal.exit_codes import run_and_exit
+from ops.commands.terminal.output import output_option
+from ops.commands.terminal.streams import install_safe_streams
+from ops.errors import INTEGRITY, REFUSED, OperationError
 from ops.lab.check_results import RunSeriesSummary, UnsupportedHost, print_check_outcome
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit, run_and_exit
-from ops.terminal.output import JSON, TABLE, output_option
-from ops.terminal.streams import install_safe_streams
+from ops.text.output_formats import JSON, TABLE
 
 
 def command(name: str, instrument: Callable[..., RunSeriesSummary], *, count: int, what: str) -> click.Command:
@@ -38,9 +40,9 @@ def command(name: str, instrument: Callable[..., RunSeriesSummary], *, count: in
         except UnsupportedHost as error:
             click.echo(f"skipped: {error}", err=True)
             raise click.exceptions.Exit(REFUSED) from None
-        except CommandExit as error:
+        except OperationError as error:
             click.echo(f"Error: {error}", err=True)
-            raise click.exceptions.Exit(error.exit_code) from None
+            raise click.exceptions.Exit(error.kind) from None
         print_check_outcome(outcome, output)
         if outcome.failures:
             raise click.exceptions.Exit(INTEGRITY)

@@ -15,10 +15,11 @@ from typing import Any, Final, NamedTuple
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
+from ops.commands.terminal.output import output_option
+from ops.errors import INTEGRITY
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome
 from ops.lab.scratch_directory import scratch_directory
-from ops.terminal.exit_codes import INTEGRITY
-from ops.terminal.output import JSON, TABLE, output_option
+from ops.text.output_formats import JSON, TABLE
 from tests.packaging.environments import REPOSITORY, Environment
 from tests.prove.command import start
 from tests.prove.user_session import UserSession

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import click
 
-from ops.terminal.output import JSON, TABLE, output_option
+from ops.commands.terminal.output import output_option
+from ops.text.output_formats import JSON, TABLE
 from tests.prove.command import start
 from tests.prove.pytest_proof import prove_with_pytest
 

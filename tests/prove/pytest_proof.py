@@ -14,8 +14,8 @@ from typing import Final
 import click
 
 from ops.cluster.launcher import interrupt_on_signals
+from ops.errors import INTEGRITY
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome
-from ops.terminal.exit_codes import INTEGRITY
 
 VERDICTS: Final = ("PASSED ", "FAILED ", "ERROR ")
 

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED
+from ops.commands.terminal.exit_codes import OK
+from ops.errors import INTEGRITY, REFUSED
 from tests.prove import all as proofs
 from tests.prove.all import Proof
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 import pytest
 
-from ops.terminal.exit_codes import INTEGRITY
+from ops.errors import INTEGRITY
 from tests.prove import pytest_proof
 
 TESTS = """import pytest

@@ -5,8 +5,8 @@ activation, a client of the earlier release asks for rooms. In the end both logs
 that any client saw, and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade,
 and no alert may fire. One release also starts a dated term, which uses the new features afterwards
 (tests.prove.upgraded_term). Release 0.3.0 must agree with the new state digests, and read the log until the
-activation. So must 0.4.0, whose servers are also killed after each step. tests/links/test_upgrade.py covers the web
-interface's users.
+activation. So must 0.5.0, and 0.4.0, whose servers are also killed after each step. tests/links/test_upgrade.py covers
+the web interface's users.
 """
 
 from __future__ import annotations
@@ -31,15 +31,15 @@ from nodes.rooms.clients.sustained_load import FIRST_CLIENT_ID, SustainedLoad
 from nodes.rooms.key_provisioning import ensure_keys
 from ops.cluster.digest_status import compare_state_digests
 from ops.cluster.launcher import process_cli_arguments
-from ops.cluster.prometheus.command import is_ready, prometheus_url
 from ops.cluster.status_polling import fetch_cluster_status, process_label, urls_by_process_name, why_cluster_not_ready
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
+from ops.commands.cluster.prometheus import is_ready, prometheus_url
 from ops.config.directory import config_in_force, log_directory
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.consistency_check import check_consistency, drain_load
 from ops.lab.drills.fault_trial import longest_completion_gap_us
 from ops.lab.scratch_directory import find_free_base_port, scratch_directory
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from tests.observability.queries import ask
 from tests.process.running_cluster import metrics, wait_for
 from tests.prove.command import command, replay, start
@@ -50,7 +50,9 @@ LAST_RELEASE: Final = "fdc11670"
 RELEASE_WITH_DATES: Final = "850ba79a"
 FIRST_LEVEL_RELEASE: Final = "a17b8bdb"
 SECOND_LEVEL_RELEASE: Final = "79e729be"
+THIRD_LEVEL_RELEASE: Final = "5b08bbe0"
 RELEASES: Final = (
+    THIRD_LEVEL_RELEASE,
     SECOND_LEVEL_RELEASE,
     FIRST_LEVEL_RELEASE,
     LAST_RELEASE,
@@ -60,7 +62,8 @@ RELEASES: Final = (
     "ce06df7",
 )
 REPOSITORY: Final = Path(__file__).parents[2]
-SOURCE: Final = ("es", "projections", "nodes", "ops")
+SOURCE: Final = ("es", "projections", "nodes", "ops", "pyproject.toml")
+"""Without `pyproject.toml`, a release would report the version of the installed package as its own."""
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
 READY_WITHIN_S = 60.0
 DIGEST_WITHIN_S = 150.0
@@ -111,7 +114,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
-        has_levels = release in (FIRST_LEVEL_RELEASE, SECOND_LEVEL_RELEASE)
+        has_levels = release in (FIRST_LEVEL_RELEASE, SECOND_LEVEL_RELEASE, THIRD_LEVEL_RELEASE)
         has_kills = release == SECOND_LEVEL_RELEASE
         # A lighter load keeps the log short, so that the servers compare digests every few seconds.
         rest_ms = 100 if has_levels else 0
@@ -142,13 +145,14 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             run_release({}, "upgrade", "finish", "--dir", directory)
             if has_kills:
                 _kill_each_primary(config, supervisor, load)
-            levels = [server["format_level"] for server in fetch_cluster_status(config)["servers"]]
             moment_after = _close_a_term(directory, "after")
             run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
             if term is not None:
                 term.use_new_features()
             drain_load(config, [load])
             verdict = check_consistency(config, [load], began_seq=0)
+            # Only now, because a backup applies an event shortly after the primary has answered.
+            levels = [server["format_level"] for server in fetch_cluster_status(config)["servers"]]
             supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
             counts = {
                 counter: int(sum(metrics(server.http)[f"rsm_state_{counter}_total"] for server in config.servers))
@@ -165,7 +169,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     problems += ["the servers' state digests differed"] if counts["mismatch"] else []
     problems += ["a moment was logged before the activation"] if moment_before else []
     problems += [] if moment_after else ["no moment was logged after the activation"]
-    problems += [f"a server has the format level {level}" for level in levels if level != POSITIONS_LEVEL]
+    problems += [f"a server has the format level {level}" for level in levels if level != NEWEST_LEVEL]
     figures = {"requests": verdict.requests, "results": verdict.result_count, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
     if term is not None:

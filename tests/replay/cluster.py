@@ -205,6 +205,9 @@ class Cluster(FaultyCluster):
         self.counts["discarded events"] += effect.write.truncate_after is not None
         super()._persist(node, effect)
 
+    def probe_reads(self, name):
+        """Do nothing: these servers lack the simulator's application for reads, as real servers do."""
+
     def _restore_if_due(self, node):
         """Keep a running server's state, as a real server does."""
 

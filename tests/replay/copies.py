@@ -14,9 +14,7 @@ from projections.rooms.history.records import InternedValues, TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME
 from projections.rooms.queries.allocations import AllocationHistory
-from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.replay import PartialReplay
 
 END_OF_TIME_US = 1 << 62
@@ -43,6 +41,13 @@ class Copy(NamedTuple):
         """Apply the log's next events up to `seq`, and return this copy."""
         for projection in self:
             catch_up(projection, log, seq)
+        return self
+
+    def catch_up_with(self, campus):
+        """Apply the later events of a `Campus`, and return this copy."""
+        for batch in campus.batches_after(self.state.seq):
+            for projection in self:
+                projection.apply(batch)
         return self
 
 
@@ -89,17 +94,6 @@ def _term_listings(history, term):
     return list(AllocationHistory(history).allocations_in(term)), PlacementQuery(history, term).closures()
 
 
-def assert_same_answers(history, other):
-    """Assert that queries give equal results on two read models. This is slower than comparing their contents."""
-    for query in (
-        lambda each: RequestQuery(each).search(limit=each.seq),
-        lambda each: [EventLogReader(each).event(seq) for seq in range(1, each.seq + 1)],
-        lambda each: [PlacementQuery(each, term).closures() for term in each.terms],
-        lambda each: [PlacementQuery(each, term).released_sections for term in each.terms],
-    ):
-        assert query(history) == query(other)
-
-
 def _summary(copy):
     summary = {
         "last event": copy.state.seq,
@@ -112,10 +106,17 @@ def _summary(copy):
     for term in copy.machine.inventory.terms.values():
         for name, value in _term_attributes(term).items():
             summary[f"the state's {name} of {term.name}"] = value
+    for name, value in _state_attributes(copy.machine.inventory).items():
+        summary[f"the state's {name}"] = value
+    # Equal dictionaries may differ in order, which decides what is listed first and what is forgotten first.
+    for name, value in vars(copy.machine.inventory.directory).items():
+        if type(value) is dict:
+            summary[f"the order of the directory's {name}"] = list(value)
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues | Directory) else value
     summary["the read model's _catalogs"] = list(summary["the read model's _catalogs"])
+    summary["the read model's _rows_by_correction"] = _without_empty(copy.history._rows_by_correction)
     summary["the read model's wishes"] = list(copy.history.wishes), copy.history.wishes._open_term_index_by_value
     summary["the read model's terms"] = list(copy.history.terms)
     for term in copy.history.terms.values():
@@ -123,6 +124,21 @@ def _summary(copy):
             summary[f"{name} of {term.name}"] = getattr(term, name)
         summary[f"_catalogs of {term.name}"] = [(seq, each.rows) for seq, each in summary[f"_catalogs of {term.name}"]]
     return summary
+
+
+def _state_attributes(state):
+    """Return every attribute of a `WriteModel`, including its indexes, in a form that is equal between copies."""
+    attributes = vars(state) | {"directory": vars(state.directory), "sessions": state.sessions.to_plain()}
+    del attributes["_event_handlers"]
+    for name in ("terms", "terms_with_rules", "_terms_by_number"):
+        attributes[name] = {key: term.name for key, term in attributes[name].items()}
+    attributes["program_names"] = {faculty_id: vars(index) for faculty_id, index in state.program_names.items()}
+    holds = [hold for term in state.terms.values() for hold in state.holds.holds_in_term(term)]
+    attributes["holds"] = {hold.seq: (hold.reserved, hold.rooms, hold.is_request) for hold in holds}
+    attributes["hold counts"] = len(state.holds), state.holds.request_count
+    attributes["shares"] = {ids: list(map(_attributes, pair)) for ids, pair in state.shares.pairs.items()}
+    attributes["active programs"] = state.shares.active_programs
+    return attributes
 
 
 def _term_attributes(term):

@@ -1,49 +1,153 @@
-"""What the generated histories must contain: every event version, amendment and kind of failure."""
+"""What the generated histories must contain: every event version, amendment and failure, and no constant value."""
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
+from collections.abc import Mapping
 
 from projections.rooms import events
 from projections.rooms.commands import Amendment
-from projections.rooms.event_encoding import ATTRIBUTED, VERSIONS
+from projections.rooms.directory.grants import Grant
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX
+from projections.rooms.event_encoding import VERSIONS, Stamp, attribution_of, fields_version, stamp_of
+from projections.rooms.state import outcomes
 from projections.rooms.upcast import record_of
 from tests.property.bookings import histories, lifecycles
+from tests.replay import generated_history
 
 AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
+_AMENDED_FIELDS = "cancelled", "earlier_seats", "series"
 REQUIRED = {
     *(kind for kind in histories.WEIGHTS if kind.startswith("amend")),
     *lifecycles.WEIGHTS,
+    *generated_history.WEIGHTS,
     *(f"{name} {version}" for name, latest in VERSIONS.items() for version in range(1, latest + 1)),
     *(f"amendment of {field}" for field in AMENDMENT_FIELDS),
-    *(f"correction with {field}" for field in events.Corrected._fields),
     *(f"epoch after {cause}" for cause in ("start", "failover", "switchover")),
     "OutageExtended 1",
-    "pending request",
     "lost",
     "discarded events",
 }
+CONSTANTS = {
+    **dict.fromkeys(
+        (f"{event}: Requirements.{name}" for event in ("Reserved", "Denied") for name in _AMENDED_FIELDS),
+        "only an amendment sets it",
+    ),
+    "Denied: Requirements.name": "a requester's request is refused without an event",
+    "stamp: Attribution.role": "it is logged only as the actor",
+    "history: Attribution.role": "it is logged only as the actor",
+    "history: RequestHistory.zone": "a snapshot omits it",
+    "state: Hold.ended": "a snapshot has only active holds",
+    "state: Holds._ended_count": "a snapshot has only active holds",
+    "state: Holds._total_extension_us": "a snapshot adds it to each deadline",
+}
+"""The fields that cannot take two values in a generated history, with the reason."""
+
+_SCALARS = int, str, bytes
+_COLLECTIONS = tuple, list, set, frozenset
 
 
-def occurrences(campus):
-    """Count the items of REQUIRED in the log and the commands of a `ReplicatedCampus`."""
-    seen = Counter(campus.cluster.counts)
-    for batch in campus.batches_after(0):
-        for entry in batch.entries:
-            seen[f"{entry.type} {entry.version % ATTRIBUTED}"] += 1
-            if entry.type == "Corrected":
-                seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
-    if campus.history.owners:
-        seen["pending request"] += 1
-    for note in campus.history.notes.values:
-        if note.type == "EpochStarted":
-            seen[f"epoch after {dict(note.body)['cause']}"] += 1
-    for exchange in campus.exchanges:
-        seen.update(amended_fields(exchange.command))
-    return seen
+class Coverage:
+    """Collects the operations, events and saved states of histories."""
+
+    def __init__(self):
+        self.occurrences = Counter()
+        self.samples = defaultdict(list)
+
+    def add_history(self, operations):
+        campus = operations.campus
+        self.occurrences += operations.succeeded
+        for batch in campus.batches_after(0):
+            for entry in batch.entries:
+                self.occurrences[f"{entry.type} {fields_version(entry.version)}"] += 1
+                if entry.application == events.NAME:
+                    self._add_event(entry)
+                elif entry.type == "EpochStarted":
+                    self.occurrences[f"epoch after {entry.body[2]}"] += 1
+        for command in (*operations.commands, *(exchange.command for exchange in campus.exchanges)):
+            for amendment in getattr(command, "amendments", ()):
+                fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
+                self.occurrences.update(f"amendment of {field}" for field in fields)
+
+    def _add_event(self, entry):
+        record = record_of(entry)
+        if entry.type == "GrantCreated":
+            record = record._replace(grant=Grant(*record.grant))
+        elif entry.type == "Corrected":
+            record = record._replace(
+                changes=[events.PlacementMoved(*change) for change in record.changes],
+                amendments=[events.Amended(*amendment) for amendment in record.amendments],
+                closures=[events.ClosedFor(*closure) for closure in record.closures],
+            )
+        elif entry.type in ("Reserved", "Denied"):
+            record = record._replace(extra=events.recorded_requirements_of(record))
+        self.samples[entry.type].append(record)
+        self.samples["stamp"].append((stamp_of(entry) or Stamp())._replace(attribution=attribution_of(entry)))
+
+    def add_restored(self, copy):
+        """Add a copy that was loaded from snapshots, and that will not change."""
+        state = copy.machine.inventory
+        self.samples["state"].append(state)
+        self.samples["history"].append(copy.history)
+        for term in state.terms.values():
+            for key, packed in state.sessions.items_in(term.number):
+                outcome = (outcomes.unpack_admin_outcome if key.startswith(ACT_KEY_PREFIX) else outcomes.unpack)(packed)
+                self.samples["state"].append(outcome)
 
 
-def amended_fields(command):
-    for amendment in getattr(command, "amendments", ()):
-        fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
-        yield from (f"amendment of {field}" for field in fields)
+def constant_fields(coverages):
+    """Return the fields of events and saved states that have the same value in all histories."""
+    values_by_field, seen_ids = defaultdict(list), set()
+    for coverage in coverages:
+        for source, samples in coverage.samples.items():
+            for instance in _instances_in(samples, seen_ids):
+                for name in _field_names(instance):
+                    values_by_field[f"{source}: {type(instance).__name__}.{name}"].append(getattr(instance, name))
+    return {part for field, values in values_by_field.items() for part in _constant_parts(field, values)}
+
+
+def _instances_in(value, seen_ids):
+    """Yield each instance of the project's classes that a value contains, however deeply it is nested."""
+    if fields := _field_names(value):
+        if id(value) not in seen_ids:  # terms refer to each other
+            seen_ids.add(id(value))
+            yield value
+            yield from _instances_in([getattr(value, name) for name in fields], seen_ids)
+    elif isinstance(value, Mapping):
+        yield from _instances_in([*value, *value.values()], seen_ids)
+    elif isinstance(value, _COLLECTIONS):
+        for item in value:
+            if not isinstance(item, _SCALARS):
+                yield from _instances_in(item, seen_ids)
+
+
+def _constant_parts(path, values):
+    """Yield the path if all values are equal, and likewise those of the keys and items of collections."""
+    if any(map(_field_names, {type(value): value for value in values}.values())):  # their fields are checked by class
+        return
+    if all(value == values[0] for value in values):
+        yield path
+        return
+    parts = defaultdict(list)
+    collections = [value for value in values if isinstance(value, _COLLECTIONS) and value]
+    # Tuples that always have the same length are records, whose items must each vary.
+    is_record = all(type(value) is tuple and len(value) == len(collections[0]) for value in collections)
+    for collection in collections:
+        for index, item in enumerate(collection):
+            parts[f"[{index}]" if is_record else "[]"].append(item)
+    for mapping in (value for value in values if isinstance(value, Mapping)):
+        parts[" keys"] += mapping
+        parts[" values"] += filter(lambda value: value is not None, mapping.values())  # a dict may be an ordered set
+    for name, part in parts.items():
+        if part:
+            yield from _constant_parts(path + name, part)
+
+
+def _field_names(value):
+    if isinstance(value, Catalog):  # its other attributes are derived from these
+        return ["rooms", "missing"]
+    if not type(value).__module__.startswith(("projections.", "es.")):
+        return []
+    attributes = [name for name in getattr(value, "__dict__", ()) if not name.startswith("__")]
+    return getattr(value, "_fields", None) or [*getattr(value, "__slots__", ()), *attributes]

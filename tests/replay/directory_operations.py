@@ -1,155 +1,205 @@
-"""Changes of the directory for the generated histories, and probes of what they leave behind."""
+"""Draw random changes of the directory, and random senders for any command. The primary may refuse either."""
 
 from __future__ import annotations
 
-from itertools import count, cycle
-
-from projections.rooms.commands import (
-    Amendment,
-    Answer,
-    CorrectPlacements,
-    OpenTerm,
-    Reinstate,
-    Release,
-    Reserve,
-    SetTermDates,
-    SetTermRules,
-)
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
-from projections.rooms.directory.grants import FEED, TOKEN
-from projections.rooms.domain.attribution import COMMAND, OIDC, PROXY, Attribution
-from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
-from projections.rooms.domain.periods import Period
-from projections.rooms.domain.requirements import Requirements
-from tests.replay.coverage import amended_fields
-from tests.replay.probes import Probe
-from tests.unit.rooms.directory.office import grant, hash_of, holder_of
+from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, Grant, grant_id_of
+from projections.rooms.domain.attribution import COMMAND, CONSOLE, OIDC, PROXY, Attribution
+from projections.rooms.domain.term_rules import REQUESTER_ROLE
+from tests.property.bookings.operations import NotApplicable
 
-FACULTY = 50
-OPERATOR = "operator:ana"
-ACCOUNT = "luis@example.edu"
-ROLE = f"faculty:{FACULTY}"
-COORDINATOR = Attribution("carla", PROXY, role=ROLE)
-PEOPLE_CHANGES = (
-    events.RolesAssigned(ACCOUNT, (ROLE,)),
-    events.SubjectBound(ACCOUNT, hash_of("first subject")),
-    events.BindingCleared(ACCOUNT),
-    events.RolesAssigned(ACCOUNT, ("faculty:1",)),
-    events.SubjectBound(ACCOUNT, hash_of("second subject")),
-    events.PersonRemoved(ACCOUNT),
-    events.AllBindingsCleared(),
+WEIGHTS = {
+    "raise_level": 8, "create_link": 4, "create_token": 4, "create_feed": 2, "redeem_link": 3, "revoke_grants": 1,
+    "revoke_key": 1, "add_faculties": 1, "choose_term": 1, "start_import": 2.5, "save_answers": 2.5,
+    "save_mail_position": 2.5, "assign_roles": 3, "remove_person": 2, "bind_subject": 2.5, "clear_binding": 1,
+    "clear_all_bindings": 0.5, "choose_time_zone": 2, "order_erasure": 3,
+}  # fmt: skip
+FACULTIES = (50, 51, 52)
+OPERATORS = ("operator:ana", "operator:olga")
+ACCOUNTS = ("eva@example.edu", "ivan@example.edu", "luis@example.edu", "zoe@example.edu")
+NAMES = (*ACCOUNTS, "Eva@Example.edu", "Begoña")
+ROLES = (
+    *OPERATORS,
+    REQUESTER_ROLE,
+    *(f"faculty:{faculty_id}" for faculty_id in FACULTIES),
+    *(f"program:{faculty_id}/*" for faculty_id in FACULTIES[:2]),
 )
+KEYS = ("", "key 1", "key 2", "key 3")
 
 
-class DirectoryOperations:
-    """Sends a command and a change of a person at each step, once another operation has activated the directory."""
+class RandomCommands:
+    """The base of generators whose methods each return a command, or raise NotApplicable."""
 
-    def __init__(self, campus):
-        self._campus, self._grants, self._import_ids = campus, [], []
-        self._ruled_term = None
-        self._people_changes = cycle(PEOPLE_CHANGES)
-        self._commands = (command for number in count() for command in self._round(number))
+    def __init__(self, random, campus):
+        self._random, self._choice, self._campus, self._history = random, random.choice, campus, campus.history
 
-    def step(self):
-        campus = self._campus
-        if campus.history.directory.is_active:
-            self._send(next(self._commands))
-        if campus.history.directory.allows_people:
-            self._send(next(self._people_changes))
+    def _happens(self, probability):
+        return self._random.random() < probability
 
-    def _send(self, command):
-        campus = self._campus
-        if isinstance(command, events.DirectoryChange):
-            command = ChangeDirectory("directory", command, "web:a")
-        [(answer, _)] = campus.cluster.execute([command])
-        is_denied = isinstance(command, Reserve) and command.planned is None
-        expected_codes = ("NOT_ENOUGH_ROOMS",) if is_denied else (None, "RELEASED", "REJECTED")
-        assert getattr(answer, "code", None) in expected_codes, answer
-        campus.cluster.counts.update(amended_fields(command))
-        campus.wait(0)
+    def _pick(self, candidates):
+        if not (candidates := list(candidates)):
+            raise NotApplicable
+        return self._choice(candidates)
 
-    def _round(self, number):
-        key = ROLE, f"key {number}"
-        link = grant(f"person {number}")._replace(scope=(key,))
-        token = grant(f"token {number}", kind=TOKEN)._replace(scope=(key, ("faculty:1", "key")))
-        feed = grant(f"feed {number}", kind=FEED, subject="room")
-        self._grants += link, token, feed
-        yield events.GrantCreated(link)
-        yield events.LinkRedeemed(link.id, hash_of(f"session {number}"), 0)
-        self._import_ids.append(f"directory import {number}")
-        yield events.ImportStarted(self._import_ids[-1], "next term", (FACULTY,), f"digest {number}")
-        yield _request(f"by name {number}", f"course {number}", by_name=True, attribution=holder_of(link, ROLE))
-        yield _request(f"by id {number}", f"course {number}", program_id=number + 1)
-        yield events.GrantCreated(token)
-        yield events.KeyRevoked(*key)
-        yield events.FacultiesAdded(((FACULTY + 1 + number, f"added faculty {number}"),))
-        yield events.CurrentTermChosen(f"next term {number}")
-        yield events.GrantCreated(feed)
-        yield events.GrantsRevoked((token.id,), "revoked")
-        yield events.FormatLevelRaised(NEWEST_LEVEL)
-        yield events.ImportAnswersSaved("header", (FACULTY,), "program,-", (("Type", f"type {number}", "lab"),))
-        position = events.MailPositionSaved("replayed", "a", 300_000, number, number, "owner:eva", ("owner:ana",))
-        yield position
-        yield position._replace(deferred=(), is_finished=True)
-        yield from self._undo_round(f"crowded {number}")
-        yield from self._requests_round(f"ruled {number}")
+    def _some(self, candidates, least=1, most=3):
+        """Return a random selection, in random order."""
+        candidates = list(candidates)
+        return tuple(self._random.sample(candidates, min(len(candidates), self._random.randint(least, most))))
 
-    def _requests_round(self, name):
-        """Ask for a room three times. One request is approved, one rejected, and a closure ends the last."""
-        yield OpenTerm(f"open {name}", name, (Room(name, "classroom", "annex", 10),), OPERATOR)
-        yield SetTermDates(f"dates {name}", name, OPERATOR, "2031-03-03", "2031-04-25")
-        yield SetTermRules(f"rules {name}", name, OPERATOR, "everyone", lock_past=True, pending_max=3)
-        yield SetTermRules(f"limits {name}", name, OPERATOR, longest_hours=8)
-        self._ruled_term = name
-        for day in (3, 4, 5):
-            yield _room_request(f"{name} {day}", name, day)
-        yield Answer(f"{name} 3", FACULTY, True, COORDINATOR)
-        yield Answer(f"{name} 4", FACULTY, False, COORDINATOR, "exam week")
-        yield CorrectPlacements(f"close {name}", name, OPERATOR, "flood", (name,), first="2031-03-05")
+    def _hash(self):
+        return f"{self._random.getrandbits(256):064x}"
 
-    def _undo_round(self, name):
-        """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""
-        yield OpenTerm(f"open {name}", name, (Room(name, "classroom", "annex", 10),), OPERATOR)
-        yield SetTermDates(f"dates {name}", name, OPERATOR, "2031-01-06", "2031-02-28")
-        requirements = Requirements(11, hours=parse_meeting_times(["MO 08:00-10:00"]), accounts=("eva@example.edu",))
-        request = _request(name, "course 0", term=name, classrooms=1, fit=requirements, accept=True, by_name=True)
-        yield request._replace(planned=name, planned_only=True, over_capacity=True)
-        day = "2031-01-13"
-        for index, values in enumerate(({"cancels": True, "accounts": (ACCOUNT,)}, {"restores": ((day, 480, 600),)})):
-            correction = CorrectPlacements(f"amend {name} {index}", name, OPERATOR, "illness", first=day, last=day)
-            yield correction._replace(amendments=(Amendment(FACULTY, name, **values),))
-        release = Release(name, FACULTY, OPERATOR, "undone", attribution=Attribution("ana", COMMAND))
-        yield release._replace(by_import=True, at=(Period(weeks=parse_week_ranges(["3-53"])),))
-        [booking] = self._campus.history.bookings_with_id(name)
-        later_weeks = (Period(weeks=parse_week_ranges(["5-53"])),)
-        yield Reinstate(name, FACULTY, OPERATOR, "undone", booking.ended_seq, at=later_weeks)
-        yield release._replace(is_undo=True)
+    def _text(self, prefix):
+        return f"{prefix} {self._random.randrange(100)}"
 
-    def probes(self):
-        """Return requests that depend on the grants, imports and program ids, which every copy must decide alike."""
-        attributions = [holder_of(each, ROLE) for each in self._grants[-6:]]
-        attributions += [Attribution(import_id=import_id) for import_id in self._import_ids[-2:]]
-        attributions.append(Attribution(ACCOUNT, OIDC, role=ROLE))
-        # Its answer depends on the rules, and on the owner's pending requests.
-        room_requests = [Probe(_room_request("probe", self._ruled_term, 6), {})] if self._ruled_term else []
-        return room_requests + [
-            Probe(_request("probe", program, by_name=True, default_term=True, attribution=attribution), {})
-            for attribution in attributions
-            for program in ("course 0", "new course")
-        ]
+    def _sender(self, role):
+        """Return the attribution of a person, link or token that acts in a role, and usually has that role."""
+        directory = self._history.directory
+        grants = [grant for grant in directory.grants.values() if role in grant.principals]
+        if grants and self._happens(0.4):
+            grant = self._choice(grants)
+            return Attribution(grant.name, grant.kind, grant.id, role=role)
+        if role in OPERATORS and self._happens(0.7):
+            return Attribution(self._choice(["root", "registrar"]), self._choice([COMMAND, CONSOLE]), role=role)
+        names = [name for name in NAMES if self._may_act(directory.person(name), role) or self._happens(0.1)]
+        channel = self._choice([PROXY, OIDC]) if directory.allows_people else PROXY
+        return Attribution(self._pick(names), channel, role=role)
+
+    @staticmethod
+    def _may_act(person, role):
+        return not person.is_blocked and (not person.roles or role in (*person.roles, REQUESTER_ROLE))
 
 
-def _room_request(transaction_id, term, day):
-    requirements = Requirements(dates=((f"2031-03-0{day}", 600, 660),))
-    lecturer = Attribution("Eva", PROXY, role="requester")
-    return _request(
-        transaction_id, "talk", term=term, classrooms=1, fit=requirements, planned=term, attribution=lecturer
-    )
+class DirectoryOperations(RandomCommands):
+    """Each method named in WEIGHTS returns a `ChangeDirectory`."""
 
+    def raise_level(self):
+        level = self._pick(range(self._history.directory.format_level + 1, NEWEST_LEVEL + 1))
+        return self._command(events.FormatLevelRaised(level))
 
-def _request(transaction_id, program, **fields):
-    """Return a request that is denied, so that it takes no room from the other operations."""
-    return Reserve(transaction_id, FACULTY, "F50", 0, program, "directory term", 1_000, 0)._replace(**fields)
+    def create_link(self):
+        link = self._grant(LINK)
+        if self._happens(0.3):  # a link that is copied from a file may be in use already
+            link = link._replace(redeemed_us=link.created_us + 1, session_hash=self._hash())
+        return self._command(events.GrantCreated(link))
+
+    def create_token(self):
+        token = self._grant(TOKEN)
+        return self._command(events.GrantCreated(token._replace(name=self._choice([token.name, self._text("sis")]))))
+
+    def create_feed(self):
+        subject = self._choice(["room", "program", PERSON, PERSON])
+        name = self._choice(ACCOUNTS) if subject == PERSON else self._text(subject)
+        return self._command(events.GrantCreated(self._grant(FEED)._replace(name=name, subject=subject, scope=())))
+
+    def redeem_link(self):
+        link = self._pick(grant for grant in self._grants() if grant.kind == LINK and not grant.session_hash)
+        return self._command(events.LinkRedeemed(link.id, self._hash(), self._expiry_us()))
+
+    def revoke_grants(self):
+        grant_ids = [grant.id for grant in self._grants()] + [grant_id_of(self._hash())]
+        return self._command(events.GrantsRevoked(self._some(grant_ids), self._text("reason")))
+
+    def revoke_key(self):
+        keys = [key for grant in self._grants() for key in grant.scope if key[1]]
+        return self._command(events.KeyRevoked(*self._pick(keys)))
+
+    def add_faculties(self):
+        faculty_ids = self._some([*FACULTIES, *range(60, 66)])
+        return self._command(events.FacultiesAdded(tuple((each, f"F{each}") for each in faculty_ids)))
+
+    def choose_term(self):
+        return self._command(events.CurrentTermChosen(self._choice([*self._history.terms, self._text("next term")])))
+
+    def choose_time_zone(self):
+        return self._command(events.TimeZoneChosen(self._choice(["UTC", "America/Bogota", "Asia/Tokyo"])))
+
+    def start_import(self):
+        term, digest = self._choice(["2031-1", "2031-2"]), self._choice(["", self._hash()])
+        return self._command(events.ImportStarted(self._campus.new_id(), term, self._some(FACULTIES), digest))
+
+    def save_answers(self):
+        header, columns = self._choice(["header 1", "header 2"]), self._choice(["", "program,-", "-,program,seats"])
+        meanings = tuple(
+            (column, self._text("value"), self._choice(["lab", "skip", ""]))
+            for column in self._some(["Type", "Mode", "Status"], 0, 2)
+        )
+        answers = events.ImportAnswersSaved(header, tuple(sorted(self._some(FACULTIES))), columns, meanings)
+        if self._happens(0.5):
+            answers = answers._replace(
+                titles=(self._text("Course"), self._text("Type")), lists_exams=self._happens(0.5)
+            )
+        return self._command(answers)
+
+    def save_mail_position(self):
+        previous = self._history.directory.mail_position
+        if previous is None or previous.is_finished:
+            first_seq = (previous.last_seq if previous else 0) + self._random.randint(1, 5)
+            seqs = first_seq, first_seq + self._random.randrange(5)
+        else:
+            seqs = previous.first_seq, previous.last_seq
+        position = events.MailPositionSaved(
+            self._choice(["cluster", "cluster", "restored cluster"]),
+            self._choice("aab"),
+            self._choice([1, 2_000, 300_000]),
+            *seqs,
+            recipient=self._choice(["", *ACCOUNTS]),
+            deferred=self._some(ACCOUNTS, 0, 2),
+            is_finished=self._happens(0.5),
+        )
+        return self._command(position)
+
+    def assign_roles(self):
+        blocked = [account for account in ACCOUNTS if self._history.directory.person(account).is_blocked]
+        return self._command(events.RolesAssigned(self._choice(blocked or ACCOUNTS), self._some(ROLES, 0, 3)))
+
+    def remove_person(self):
+        # Prefer those who have several grants, because the order in which these end is part of the state.
+        holders = [name for grant in self._grants() for name in (grant.name, grant.creator) if name in ACCOUNTS]
+        account = self._choice([*holders, *ACCOUNTS])
+        kept = self._some((grant.id for grant in self._grants() if grant.creator == account), 0, 2)
+        return self._command(events.PersonRemoved(account, kept))
+
+    def bind_subject(self):
+        return self._command(events.SubjectBound(self._choice(ACCOUNTS), self._hash()))
+
+    def clear_binding(self):
+        people = self._history.directory.people.values()
+        return self._command(events.BindingCleared(self._pick(each.account for each in people if each.subject_hash)))
+
+    def clear_all_bindings(self):
+        return self._command(events.AllBindingsCleared())
+
+    def order_erasure(self):
+        """No message can carry `is_done`. It stands for the order in a rewritten log."""
+        account = self._pick(account for account in ACCOUNTS if self._history.directory.person(account).is_blocked)
+        return self._command(events.ErasureOrdered(account, self._some(["Eva", "Gil", "Zoe"], 0), self._happens(0.4)))
+
+    def _command(self, change):
+        if self._happens(0.3):
+            return ChangeDirectory(self._campus.new_id(), change, self._choice(["web:a", "web:b"]))
+        sender = self._sender(self._choice(OPERATORS))
+        return ChangeDirectory(self._campus.new_id(), change, sender.role, sender)
+
+    def _grants(self):
+        return self._history.directory.grants.values()
+
+    def _grant(self, kind):
+        secret_hash = self._hash()
+        return Grant(
+            grant_id_of(secret_hash),
+            kind,
+            self._choice(NAMES),
+            secret_hash,
+            scope=tuple((role, self._choice(KEYS)) for role in self._some(ROLES, 1, 4)),
+            creator=self._choice([*NAMES, ""]),
+            machine=self._choice(["a", "b"]),
+            created_us=self._history.head.ts_us,
+            expires_us=self._expiry_us(),
+        )
+
+    def _expiry_us(self):
+        """Return never, or a time that a history reaches, or one that it does not."""
+        return self._choice([0, *(self._history.head.ts_us + seconds * 1_000_000 for seconds in (2, 86_400))])

@@ -28,7 +28,7 @@ from es.log.snapshot import Projection, catch_up
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
-from ops.services.booking_editor import BookingEditor
+from ops.services.bookings.booking_editor import BookingEditor
 from projections.rooms.commands import (
     Amendment,
     Answer,
@@ -53,6 +53,7 @@ from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
 from tests.replay.activated_history import add_activated_history
+from tests.replay.fourth_level_history import add_fourth_level_history
 from tests.replay.instructor_history import add_instructor_history
 from tests.replay.second_level_history import add_requests_history, add_second_level_history
 from tests.replay.third_level_history import add_people_history, add_third_level_history
@@ -141,6 +142,7 @@ def full_history() -> Driver:
     add_third_level_history(driver)
     add_people_history(driver)
     add_instructor_history(driver)
+    add_fourth_level_history(driver)
     driver.do(Reserve("held last", 1, "F1", 1, "P1", "2031-1", 1, 0, False))
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.encode_event(event))

@@ -7,6 +7,7 @@ the read model and from the answers that clients received, never from the state 
 from __future__ import annotations
 
 from collections import Counter
+from datetime import datetime
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -14,14 +15,16 @@ from es.machine import Accepted, Refused
 from projections.rooms import commands
 from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Reinstate, Release, Reserve
 from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DIRECTORY_TYPES
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
-from projections.rooms.domain.attribution import PROXY, Attribution
-from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
+from projections.rooms.domain.catalog import default_catalog, positions_in
 from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
-from projections.rooms.domain.term_rules import DECLINED, REQUESTS_PROGRAM, WITHDRAWN
+from projections.rooms.domain.term_rules import DECLINED, OPERATORS, REQUESTS_PROGRAM, WITHDRAWN
 from projections.rooms.event_encoding import stamp_of
 from projections.rooms.events import is_operator
 from projections.rooms.history.store import RESULTS
@@ -49,10 +52,15 @@ class Probe(NamedTuple):
     now_us: int = 0
     quotas: Quotas = Quotas()
     terms: frozenset[str] | None = None
+    moment: Moment | None = None
 
     def decide(self, machine):
-        configured = _machine_with(self.quotas, self.terms)
+        # A cluster that is configured with real rooms refuses requests for sample rooms.
+        has_samples = any(term.catalog.is_sample for term in machine.inventory.terms.values())
+        configured = _machine_with(self.quotas, self.terms, has_samples)
         configured.inventory = machine.inventory
+        if self.moment is not None:
+            return configured.decide_at(self.command, self.now_us, self.moment)
         return configured.decide(self.command, self.now_us)
 
     def outcome(self, decision):
@@ -73,8 +81,8 @@ class Probe(NamedTuple):
 
 
 @cache
-def _machine_with(quotas, terms):
-    return RoomsMachine(CATALOG, bounds=quotas, terms=terms)
+def _machine_with(quotas, terms, has_samples):
+    return RoomsMachine(default_catalog() if has_samples else CATALOG, bounds=quotas, terms=terms)
 
 
 def probes_for(history, exchanges, random):
@@ -95,8 +103,9 @@ def probes_for(history, exchanges, random):
     return probes
 
 
-def _request(term, faculty_id=1, program_id=1, **fields):
-    return Reserve("probe", faculty_id, "F", program_id, "P", term, 1, 0)._replace(**fields)
+def _request(history, term, faculty_id=1, program_id=1, **fields):
+    sender = Attribution("root", COMMAND, role=OPERATOR) if history.rules(term) else None  # operators are exempt
+    return Reserve("probe", faculty_id, "F", program_id, "P", term, 1, 0, attribution=sender)._replace(**fields)
 
 
 def _occupancy_probes(history, term, random):
@@ -114,9 +123,8 @@ def _occupancy_probes(history, term, random):
             continue
         faculty_id = random.randint(1, 2)
         free = availability.free_during(times) & catalog.rooms_open_to(faculty_id)
-        request = _request(
-            term.name, faculty_id, classrooms=catalog.total, labs=catalog.labs_total, partial=True, fit=requirements
-        )
+        request = _request(history, term.name, faculty_id, partial=True, fit=requirements)
+        request = request._replace(classrooms=catalog.total, labs=catalog.labs_total)
         # All week, a room is not free even if its meetings fall outside the term's dates. The read model ignores those.
         is_predicted = requirements.hours or calendar is None
         yield Probe(request, {"single_rooms": set(catalog.names(positions_in(free)))} if is_predicted else {})
@@ -129,14 +137,16 @@ def _rows_of(history, term):
 def _notes_of(history, term):
     """Return the term's events that concern no single request, by sequence number."""
     notes = {seq: history.event_summary(seq) for seq in range(term.opened_seq, history.seq + 1)}
-    return {seq: note for seq, note in notes.items() if note and ("term", term.name) in note.body}
+    notes = {seq: note for seq, note in notes.items() if note and note.type not in DIRECTORY_TYPES}
+    return {seq: note for seq, note in notes.items() if ("term", term.name) in note.body}
 
 
 def _position_probes(history, term, random):
     """Release bookings from the position of their last change, and from the one before it."""
     if history.directory.format_level < POSITIONS_LEVEL:
         return
-    activated_seq = max(history.event_seqs(types=["FormatLevelRaised"]))
+    raises = {seq: dict(history.event_summary(seq).body) for seq in history.event_seqs(types=["FormatLevelRaised"])}
+    activated_seq = min(seq for seq, body in raises.items() if body["level"] >= POSITIONS_LEVEL)
     dated_seqs = [seq for seq, note in _notes_of(history, term).items() if note.type == "TermDated"]
     bookings = [booking for booking in history.bookings_in_rooms(term) if booking.state == "confirmed"]
     for booking in random.sample(bookings, min(2, len(bookings))):
@@ -161,13 +171,14 @@ def _term_probes(history, term):
     totals = {"classrooms": rooms["classroom"], "labs": rooms["lab"], "holds": holds}
     yield Probe(CloseTerm(term.name, OPERATOR), totals)
 
-    # The configuration need not name a term whose rooms an operator has supplied.
+    # The configuration need not name a term that an operator has chosen, or whose rooms an operator has supplied.
     is_listed = term.catalog_change_seqs or is_operator(notes[term.opened_seq].actor)
-    code = commands.NOT_ENOUGH_ROOMS if is_listed else commands.UNKNOWN_TERM
-    yield Probe(_request(term.name, classrooms=1_000), {"code": code}, terms=frozenset())
+    is_known = is_listed or term.name == history.directory.current_term
+    code = commands.NOT_ENOUGH_ROOMS if is_known else commands.UNKNOWN_TERM
+    yield Probe(_request(history, term.name, classrooms=1_000), {"code": code}, terms=frozenset())
 
     freed_seqs = [history.ended[row] for row in rows if RESULTS[history.result[row]] != "denied"]
-    freed_seqs += [seq for seq, note in notes.items() if note.type != "AlertRaised"]
+    freed_seqs += [seq for seq, note in notes.items() if note.type not in ("AlertRaised", "TermRulesSet")]
     freed_seqs += [reinstatement.seq for row in rows for reinstatement in history.reinstatements.get(row, ())]
     last_freed_seq = max(freed_seqs)
     is_active = any(
@@ -208,7 +219,7 @@ def _quota_probes(history, open_terms, random):
         is_opened_by_request = requesters[name] and not is_operator(history.event_summary(each.opened_seq).actor)
         openers[name] = requesters[name][0] if is_opened_by_request else (None, None)
 
-    request = _request(term.name, faculty_id, program_id, program=history.programs[program])
+    request = _request(history, term.name, faculty_id, program_id, program=history.programs[program])
     in_new_term, of_new_program = request._replace(term="new term"), request._replace(program_id=999, program="new")
     quotas = (
         ("holds_max", request, faculty_usage(holders)),
@@ -231,8 +242,9 @@ def _answer_probes(history, booking):
     """Answer a pending request in each role. A plain hold would take anyone's answer, and record no cause."""
     coordinator = Attribution("carla", PROXY, role=f"faculty:{booking.faculty_id}")
     owner = Attribution(booking.owner, PROXY, role="requester")
+    may_approve = history.rules(booking.term.name).open_to != OPERATORS
     for attribution, accept, reason, expected in (
-        (coordinator, True, "", {"events": ["Confirmed"]}),
+        (coordinator, True, "", {"events": ["Confirmed"] if may_approve else []}),
         (coordinator, False, "exam week", {"causes": [DECLINED]}),
         (coordinator, False, "", {"code": commands.BAD_FIELD}),
         (owner, False, "", {"causes": [WITHDRAWN]}),
@@ -261,7 +273,8 @@ def _retry_probes(history, exchange):
     elif isinstance(command, Reinstate):
         yield Probe(command, {"events": []})
     elif isinstance(command, Release) and history.ended[row] != seq:  # it was reinstated, so this is a new release
-        yield Probe(command, {"events": [] if history.ended[row] else ["Released"]})
+        sent_us = int(datetime.fromisoformat(command.since).timestamp()) * 1_000_000 if command.since else 0
+        yield Probe(command, {"events": [] if history.ended[row] else ["Released"]}, sent_us)
     elif row is None or isinstance(command, Release):
         yield Probe(command, {"events": [], "answer": answer, "seq": seq})
     elif _is_held(history, exchange):

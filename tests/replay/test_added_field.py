@@ -1,4 +1,4 @@
-"""Appending a field to `Requirements`, as docs/develop/contributing.md describes, changes nothing that was stored."""
+"""Appending a field to `Requirements`, as docs/develop/recipes.md describes, changes nothing that was stored."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 import msgpack
 
 from es.log.snapshot import catch_up
-from nodes.imports.requests import read_requests
+from ops.lists.requests import read_requests
 from projections.rooms.domain import requirements
 from projections.rooms.history.store import RequestHistory
 from tests.replay.kept_logs import open_stored_log, stored_log_names, summarize

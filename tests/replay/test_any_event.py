@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
 from itertools import groupby, pairwise
 from typing import NamedTuple
 
@@ -13,18 +14,17 @@ from es.replication.fold import Fold
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.log_point import SequencePoint
 from ops.log.reader import open_log_readonly, read_batches_until, replay_committed_events
-from ops.rooms.options.allocation_filter import AllocationFilter
-from projections.rooms.commands import CorrectPlacements, PlacementChange, Reserve, SetTermDates
+from ops.services.listings import AllocationFilter
+from projections.rooms.commands import CloseTerm, CorrectPlacements, PlacementChange, Reserve, SetTermDates
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.queries.event_log import EventLogReader
-from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.room_status import RoomStatusQuery
 from tests.property.bookings.campus import CATALOG, OPERATOR
-from tests.property.bookings.histories import MixedHistory
+from tests.replay.generated_history import GeneratedHistory
+from tests.replay.readers import assert_same_past_answers
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.driver import Driver
 
@@ -51,7 +51,7 @@ class Recording(NamedTuple):
 
 @pytest.fixture(scope="module", params=SEEDS)
 def recording(request):
-    operations = MixedHistory(request.param)
+    operations = GeneratedHistory(request.param)
     with operations.reporting_failures():
         for _ in range(120):
             operations.step()
@@ -87,13 +87,6 @@ def current_rooms(history):
     return {key: names for key, names in rooms.items() if names}
 
 
-def views(history, terms, seq):
-    for term in terms:
-        query = PlacementQuery(history, term, seq)
-        rooms = [(state.room.id, *state[1:]) for state in RoomStatusQuery(history).rooms(term, seq)]
-        yield query.sections, query.released_sections, query.closures(), rooms
-
-
 def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_path):
     data_dir = store(tmp_path / "log", recording.batches)
     path = SnapshotFiles(data_dir, ()).path(recording.history)
@@ -126,9 +119,26 @@ def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
         for seq, entry in enumerate(batch.entries, batch.first_seq):
             assert log.event(seq)[:5] == (seq, batch.epoch, batch.ts_us, entry.type, entry.actor)
             assert recording.history.hash_of(seq) == batch.hash
-        if number % 3 == 0:
-            terms = [term.name for term in history.terms.values() if term.closed_seq is None]
-            assert list(views(recording.history, terms, history.seq)) == list(views(history, terms, history.seq))
+        if number % 5 == 0:
+            assert_same_past_answers(history, recording.history)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed):
+    operations = GeneratedHistory(seed)
+    campus = operations.campus
+    for _ in range(100):
+        operations.step()
+    dropped_count = 0
+    for term in [term for term in campus.history.terms.values() if term.closed_seq is None]:
+        before = RequestHistory.of(campus.batches_after(0))
+        if calendar := campus.calendar(term.name):
+            campus.today = calendar.first + timedelta(3)  # while it has meetings left
+        campus.send(CloseTerm(term.name, OPERATOR))
+        assert before.seq == term.closed_seq - 1
+        assert_same_past_answers(before, campus.history)
+        dropped_count += sum(bool(booking.dropped_times) for booking in campus.history.bookings(term.name))
+    assert dropped_count > 10
 
 
 def test_a17_occupants_of_each_room_are_the_requests_that_have_it(recording):
@@ -204,3 +214,15 @@ def test_room_released_and_returned_from_a_day_is_not_reported_as_moved():
     history = RequestHistory.of(driver.batches)
     steps = CURRENT._replace(include_ended=True).select_changes(history, history.seq - 2)
     assert [step.change for step in steps] == ["released", "added"]
+
+
+@pytest.mark.parametrize("today", [None, date(2025, 9, 10), date(2025, 10, 6), date(2025, 11, 3)])
+def test_class_that_loses_its_room_for_two_weeks_is_not_reported_as_released(today):
+    driver, term = Driver(RoomsMachine(CATALOG)), "2025-2"
+    driver.do(SetTermDates("dates", term, OPERATOR, "2025-09-01", "2025-11-28"))
+    requirements = Requirements(hours=parse_meeting_times(["MO 08:00-09:50"]))
+    [room] = driver.do(Reserve("t1", 1, "F", 1, "P", term, 1, 0, fit=requirements, accept=True)).classrooms
+    changes = (PlacementChange(1, "t1", room, ""),)
+    driver.do(CorrectPlacements("c", term, OPERATOR, "repair", changes=changes, first="2025-10-06", last="2025-10-17"))
+    history = RequestHistory.of(driver.batches)
+    assert [step.change for step in CURRENT.select_changes(history, history.seq - 1, today)] == ["unplaced"]

@@ -2,46 +2,108 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from contextlib import closing
-from functools import partial
+from functools import cache, partial
 from random import Random
 
 import pytest
 
-from tests.property.bookings.histories import MixedHistory
+from projections.rooms.directory.events import GrantCreated, KeyRevoked
+from projections.rooms.directory.grants import LINK, Grant
+from projections.rooms.directory.state import Directory
 from tests.replay.cluster import ReplicatedCampus
-from tests.replay.copies import Copy, QuickReplays, assert_agree, assert_same_answers
-from tests.replay.coverage import REQUIRED, occurrences
-from tests.replay.directory_operations import DirectoryOperations
+from tests.replay.copies import Copy, QuickReplays, assert_agree
+from tests.replay.coverage import CONSTANTS, REQUIRED, Coverage, constant_fields
+from tests.replay.expected_records import ExpectedRecords
+from tests.replay.generated_history import GeneratedHistory
 from tests.replay.probes import probes_for
+from tests.replay.readers import assert_same_answers
 from tests.unit.ops.command import aulario
 
-SEEDS = (0, 1, 2, 3, 9)
-OPERATIONS = 80
+SEEDS = (0, 1, 2, 3)
+OPERATIONS = 60
+LONG_SEEDS = (24, 28)
+LONG_OPERATIONS = 250
+OPERATIONS_BETWEEN_SAMPLES = 10
+OPERATIONS_BETWEEN_QUERIES = 30
+
+
+@pytest.fixture(scope="module")
+def check_history(tmp_path_factory):
+    """A function that checks the history of a seed only once, however many tests need its coverage."""
+
+    @cache
+    def check(seed):
+        if seed in LONG_SEEDS:
+            return check_long_history(seed)
+        return check_every_operation(seed, tmp_path_factory.mktemp("cluster"))
+
+    return check
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a17_all_copies_agree_after_every_operation(seed, tmp_path):
-    operations = random_operations(seed, tmp_path)
+def test_a17_all_copies_agree_after_every_operation(seed, check_history):
+    check_history(seed)
+
+
+@pytest.mark.parametrize("seed", LONG_SEEDS)
+def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_history):
+    check_history(seed)
+
+
+def check_long_history(seed):
+    """Run operations without a cluster, which is fast enough to reach rare states, and return their coverage."""
+    operations, random = GeneratedHistory(seed), Random(seed)
+    campus, expected, coverage = operations.campus, ExpectedRecords(), Coverage()
+    replay = Copy(campus.replay.state, campus.history)
+    older = replay.restored()
+    with operations.reporting_failures():
+        for number in range(1, LONG_OPERATIONS + 1):
+            operations.step()
+            expected.assert_matches(replay, campus.batches_after(expected.seq))
+            if number % OPERATIONS_BETWEEN_SAMPLES == 0:
+                restored = replay.restored()
+                copies = {
+                    "a replay": replay,
+                    "a new snapshot": restored,
+                    "older snapshots": older.catch_up_with(campus),
+                }
+                assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.probes())
+                coverage.add_restored(restored)
+                older = older.restored()
+    assert_same_answers(replay.history, older.history)
+    coverage.add_history(operations)
+    return coverage
+
+
+def check_every_operation(seed, directory):
+    """Run random operations on a cluster whose network loses and reorders messages, and return their coverage."""
+    operations = GeneratedHistory(seed, partial(ReplicatedCampus, directory, seed))
     campus, cluster, random = operations.campus, operations.campus.cluster, Random(seed)
     replay = Copy(campus.replay.state, campus.history)  # follows the backup's log, from the first event on
-    quick_replays = QuickReplays()
+    quick_replays, expected, coverage = QuickReplays(), ExpectedRecords(), Coverage()
     with closing(cluster), operations.reporting_failures():
-        for _ in range(OPERATIONS):
+        for number in range(1, OPERATIONS + 1):
             run_one_operation(operations)
             primary = cluster.copy_in(cluster.primary)
+            restored, caught_up = primary.restored(), cluster.copy_on_disk(cluster.backup)
             copies = {
                 "the primary": primary,
                 "the backup": cluster.copy_in(cluster.backup),
-                "a new snapshot": primary.restored(),
-                "an old snapshot plus the later events": cluster.copy_on_disk(cluster.backup),
+                "a new snapshot": restored,
+                "an old snapshot plus the later events": caught_up,
                 "a replay": replay,
             }
             # Probes are commands that every copy must decide alike, and as the read model predicts.
-            assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.directory.probes())
+            assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.probes())
+            expected.assert_matches(replay, campus.batches_after(expected.seq))
             quick_replays.assert_agree_with(replay.history, cluster.backup.log)
-        assert_same_answers(replay.restored().history, replay.history)
+            if number % OPERATIONS_BETWEEN_QUERIES == 0:
+                assert_same_answers(replay.history, restored.history, caught_up.history)
+            if number % OPERATIONS_BETWEEN_SAMPLES == 0:
+                coverage.add_restored(restored)
+        coverage.add_history(operations)
+        coverage.occurrences += cluster.counts
         data_dir = cluster.backup.disk.path
 
     # The command itself chooses the terms to skip: those that are closed, or else those that `--term` does not name.
@@ -49,13 +111,7 @@ def test_a17_all_copies_agree_after_every_operation(seed, tmp_path):
         full, quick = (aulario("replay", data_dir, "-o", "json", *options, *flag) for flag in ((), ("--quick",)))
         assert (full.returncode, quick.returncode) == (0, 0), full.stderr + quick.stderr
         assert quick.stdout == full.stdout
-
-
-def random_operations(seed, directory):
-    """Return a generator of operations for a new cluster, whose network loses and reorders messages."""
-    operations = MixedHistory(seed, partial(ReplicatedCampus, directory, seed))
-    operations.directory = DirectoryOperations(operations.campus)
-    return operations
+    return coverage
 
 
 def run_one_operation(operations):
@@ -64,18 +120,26 @@ def run_one_operation(operations):
         cluster.save_snapshots(cluster.random.choice([cluster.primary, cluster.backup]))
     if cluster.random.random() < 0.2:
         cluster.inject_fault()  # a crash, a partition, a lost disk or a switchover
-    if cluster.random.random() < 0.5:
-        operations.directory.step()
     operations.step()  # also checks the result against a naive model, and each event with the independent audit
     operations.campus.wait(0)  # until the backup has caught up
 
 
-def test_those_operations_include_every_kind_of_event_amendment_and_failure(tmp_path):
-    seen = Counter()
-    for seed in SEEDS:
-        operations = random_operations(seed, tmp_path / str(seed))
-        with closing(operations.campus.cluster):
-            for _ in range(OPERATIONS):
-                run_one_operation(operations)
-            seen += operations.succeeded + occurrences(operations.campus)
-    assert REQUIRED - seen.keys() == set(), "these never happen; generate them, or choose other seeds"
+def test_those_operations_include_every_kind_of_event_amendment_and_failure(check_history):
+    seen = {name for seed in SEEDS + LONG_SEEDS for name in check_history(seed).occurrences}
+    assert REQUIRED - seen == set(), "these never happen; generate them, or choose other seeds"
+
+
+def test_every_field_of_every_event_and_saved_state_takes_two_values(check_history):
+    constant = constant_fields([check_history(seed) for seed in SEEDS + LONG_SEEDS])
+    assert sorted(constant - CONSTANTS.keys()) == [], "these never vary; generate values, or list them in CONSTANTS"
+    assert sorted(CONSTANTS.keys() - constant) == [], "these vary; remove them from CONSTANTS"
+
+
+def test_a17_revoking_a_key_ends_its_links_in_their_order():
+    """Random histories seldom have several links of one key, and the order of revocations is part of the digest."""
+    directory, key = Directory(), ("operator:ana", "key 1")
+    link_ids = [f"{number:010x}" for number in Random(0).sample(range(1_000), 12)]
+    for seq, link_id in enumerate(link_ids, 1):
+        directory.apply(GrantCreated(Grant(link_id, LINK, "Eva", link_id, scope=(key,))), seq, 0)
+    directory.apply(KeyRevoked(*key), len(link_ids) + 1, 0)
+    assert list(directory.revoked) == link_ids

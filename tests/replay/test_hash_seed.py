@@ -8,14 +8,16 @@ import sys
 
 from tests.waiting import WITHIN_S
 
-PRINT_DIGESTS = """
+STEPS = 120
+PRINT_DIGESTS = f"""
 from es.log.snapshot import state_digest
-from tests.property.bookings.histories import MixedHistory
-operations = MixedHistory(1)
-for _ in range(50):
+from tests.replay.generated_history import GeneratedHistory
+operations = GeneratedHistory(1)
+for step in range({STEPS}):
     operations.step()
     replay = operations.campus.replay
-    print(replay.history.head.hash.hex(), state_digest(replay.state).hex(), state_digest(replay.history).hex())
+    if step % 10 == 9:
+        print(replay.history.head.hash.hex(), state_digest(replay.state).hex(), state_digest(replay.history).hex())
 """
 
 
@@ -26,5 +28,5 @@ def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed():
         ).splitlines()
         for seed in ("1", "2")
     )
-    assert len(first) == 50
+    assert len(first) == STEPS // 10
     assert first == second

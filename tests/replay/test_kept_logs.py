@@ -9,7 +9,7 @@ import pytest
 
 from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
-from ops.log import event_summaries
+from ops.commands.log import event_summaries
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.tuple_compatibility import all_fields

@@ -25,9 +25,9 @@ from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
 
 SNAPSHOT_DIGESTS = {
-    "rooms-people": {("state", "rooms 4"): "4fa91053858acf6e", ("history", "4"): "f9fa810717788f5b"},
-    "rooms-moments": {("state", "rooms 4"): "78b9641d04498c46", ("history", "4"): "9c368f47668d994b"},
-    "rooms-positions": {("state", "rooms 4"): "8a460fb7e5718894", ("history", "4"): "6ff7b328022733a5"},
+    "rooms-people": {("state", "rooms 4"): "4fa91053858acf6e", ("history", "5"): "791f81cd709bb136"},
+    "rooms-moments": {("state", "rooms 4"): "78b9641d04498c46", ("history", "5"): "dc7eeef47371f664"},
+    "rooms-positions": {("state", "rooms 4"): "8a460fb7e5718894", ("history", "5"): "77f98db135a2c202"},
 }
 """By log, projection and layout. When the saved data changes, increment the layout and record the new digest here."""
 
@@ -58,6 +58,20 @@ def restored_history(name: str) -> RequestHistory:
 @pytest.mark.parametrize("name", ["rooms-roles", "rooms-publication", "rooms-import-answers"])
 def test_stored_snapshots_of_level_3_equal_a_replay_of_their_log(name: str) -> None:
     assert restored_history(name).directory.allows_people
+
+
+def test_stored_snapshots_of_level_4_have_the_zones_orders_answers_and_assignments() -> None:
+    history = restored_history("rooms-settings")
+    directory = history.directory
+    assert [directory.time_zone_at(seq) for seq in (265, 266, 267)] == ["UTC", "Europe/Madrid", "America/Bogota"]
+    assert directory.pending_erasures == {"olga@example.edu": (279, ("Olga Gil",))}
+    assert directory.first_session_generation == 277
+    assert [answers.titles for answers in directory.import_answers if answers.lists_exams] == [
+        ("Ramo", "Fecha", "Tipo")
+    ]
+    assert [grant.name for grant in directory.grants.values() if grant.principals == ("visitor",)] == ["door sign"]
+    [booking] = history.bookings_of_instructor("successor@example.edu")
+    assert ("practice@example.edu", (960, 984), 0b111) in booking.requirements.assignments
 
 
 def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> None:

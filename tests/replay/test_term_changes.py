@@ -110,9 +110,7 @@ def test_copies_agree_after_a_change_to_a_term_with_every_kind_of_occupant(chang
     for command in (*change, *FREE_EVERY_ROOM, CloseTerm("main", OPERATOR)):
         answer, seq = campus.send(command)
         assert seq, answer
-        for batch in campus.batches_after(restored_before.state.seq):
-            for projection in restored_before:
-                projection.apply(batch)
+        restored_before.catch_up_with(campus)
         copies = {"a replay": replay, "a new snapshot": replay.restored(), "an older snapshot": restored_before}
         for _ in range(4 if command in change else 1):  # the probes are a random sample
             assert_agree(copies, probes_for(campus.history, campus.exchanges, random))

@@ -21,6 +21,12 @@ PROMISES: dict[str, tuple[str, ...]] = {
         r"^client x: .* \(1 copy\)",
         r"^client total: .* \(1 copy\)", r"^w register 5: primary a, in sync a, b", r"^client y: .* \(2 copies\)",
     ),
+    "backup_gone": (
+        r"^b crashed", rf"^> run 30\n{A_CONTINUES_ALONE}\n> release", r"^client x: .* \(1 copy\)",
+    ),
+    **dict.fromkeys(("witness_disk_fails", "witness_disk_hangs"), (
+        r"^> run 900\n> ", r"^client x: a says .* \(2 copies\)", r"^a crashed", r"^> run 1000\n> ", B_IS_PRIMARY,
+    )),
     "witness_dies": (
         r"^w crashed", r"^client x: .* \(2 copies\)", r"^> crash a", r"^> run 2000\n> ",
         r"^client y: b says NOT_ACTIVE",
@@ -99,7 +105,7 @@ PROMISES: dict[str, tuple[str, ...]] = {
     ),
     "backup_and_witness_die": (
         r"^b crashed", r"^w crashed", r"^> credit x 5 at a\n> run 2000\n> ",
-        r"^a waits: requests cannot commit: server b and the witness", r"^w restarted", A_CONTINUES_ALONE,
+        r"^a waits: requests cannot commit: neither server b nor the witness", r"^w restarted", A_CONTINUES_ALONE,
         r"^client x: .* the total is 6 \(1 copy\)",
     ),
     "backup_and_witness_die_backup_returns": (

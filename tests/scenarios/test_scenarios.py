@@ -19,7 +19,7 @@ HERE = Path(__file__).parent
 PAGE = (HERE.parents[1] / "docs/internals/replication.md").read_text(encoding="utf-8")
 SCRIPTS = sorted(HERE.glob("*.txt"))
 VOCABULARIES = (LEDGER, RoomsVocabulary())
-FAULTS = 22
+FAULTS = 23
 """The number of rows in the fault table, so that removing a row cannot silently remove its scenarios."""
 
 

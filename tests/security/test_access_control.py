@@ -324,8 +324,8 @@ def test_cp11_server_cannot_impersonate_another_server_or_role(
 
 
 def witness_state(running: RunningCluster) -> dict:
-    """Return the witness's status without its free disk space, which other processes change."""
-    return {key: value for key, value in running.complete_status()["witness"].items() if key != "disk"}
+    """Return the witness's status without its free disk space and its periodic disk check, which change anyway."""
+    return {key: value for key, value in running.complete_status()["witness"].items() if key not in ("disk", "jobs")}
 
 
 def receive_reply(socket: Socket) -> WireMessage:

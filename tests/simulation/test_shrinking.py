@@ -33,6 +33,7 @@ def shrunk_once(mutant: str) -> ShrinkResult:
     return shrink_schedule(failing(mutant), mutant, runs_max=100, seconds_max=math.inf)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [pytest.param(MUTANTS[0], marks=pytest.mark.prove), MUTANTS[1]])
 def test_shrunk_schedule_violates_the_same_invariant_with_fewer_faults(mutant: str) -> None:
     result = shrunk_once(mutant)
@@ -59,11 +60,11 @@ def test_command_prints_the_shrunk_violation_with_a_replay_command(monkeypatch: 
     (failure,) = outcome(result)["failures"]
     details = outcome(result)["details"]
     assert result.exit_code == 1
-    assert failure["what"].startswith(f"{schedule}: I2: ")
+    assert failure["what"].startswith(f"{schedule}: I4: ")
     assert failure["replay"].startswith(f"aulario sim {options} --without ")
     assert failure["replay"].endswith(f'--trace --mutant "{mutant}"')
     assert details["shrunk"]["to_faults"] < details["shrunk"]["from_faults"]
-    assert details["trace"][-1].startswith("VIOLATION I2: ")
+    assert details["trace"][-1].startswith("VIOLATION I4: ")
     assert "looking for fewer faults" in result.stderr
 
 

@@ -12,9 +12,11 @@ from es.testing.ledger_workload import LedgerLoad
 from tests.simulation.three_servers import SERVERS, WITHIN_US, Schedule
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 10))])
 def test_no_request_is_lost_or_duplicated_with_three_servers(seed: int) -> None:
-    Schedule(seed).run()
+    schedule = Schedule(seed)
+    schedule.run()
+    assert schedule.cluster.actions["commit"]
 
 
 def test_third_server_keeps_committing_when_two_die_at_once() -> None:

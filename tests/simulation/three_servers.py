@@ -1,4 +1,4 @@
-"""Run three servers under load while one, two or all of them fail, then check every invariant.
+"""Run three servers under load while one, two or all of them fail, and check every invariant and the model.
 
 The fault injector of `aulario sim` is built for two servers. With three, one healthy server is enough.
 """
@@ -17,6 +17,7 @@ from es.testing.fault_profile import FaultProfile
 from es.testing.ledger_workload import LedgerLoad
 from es.testing.witness_replacement import ReplaceableWitnessCluster, WitnessReplacementLoad
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
+from tests.model.trace_validation import TraceValidator
 from tests.prove.command import command, replay, start
 
 SERVERS: Final = ("a", "b", "c")
@@ -25,13 +26,17 @@ FAULT_US_MAX: Final = 1_500_000
 WITHIN_US: Final = 10_000_000
 
 
+class ValidatedCluster(TraceValidator, ReplaceableWitnessCluster):
+    pass
+
+
 class Schedule:
     """One seed's cluster, its load and its faults."""
 
     def __init__(self, seed: int, *, replaces_witness: bool = False) -> None:
         self._rng = random.Random(seed)
         self._load = WitnessReplacementLoad(seed) if replaces_witness else LedgerLoad(seed)
-        self.cluster = ReplaceableWitnessCluster(
+        self.cluster = ValidatedCluster(
             seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.randomized(seed), SERVERS
         )
         self._faults: Mapping[str, Callable[[str, int], None]] = {

@@ -1,7 +1,7 @@
 """Fixtures for the web tests: one cluster per module, an HTTP client and a real browser.
 
 The cluster runs in the test process, unless the module sets `CLUSTER` to the options of `aulario up`. `SETTINGS` has
-the environment variables of either kind.
+the environment variables of either kind. See `tests.configured_rooms` for `HAS_CONFIGURED_ROOMS`.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from contextlib import ExitStack
 import pytest
 from playwright.sync_api import Browser, expect
 
+from tests.configured_rooms import configured_rooms
 from tests.process.running_cluster import WITHIN_S, cluster
 from tests.web.client import Client
 from tests.web.in_process import NOW, in_process_cluster
@@ -51,7 +52,9 @@ def _module_uses_browser(item: pytest.Item) -> bool:
 @pytest.fixture(scope="module")
 def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     """Start the module's cluster and web server."""
-    directory, settings = tmp_path_factory.mktemp("c") / "c", getattr(request.module, "SETTINGS", None)
+    directory, settings = tmp_path_factory.mktemp("c") / "c", getattr(request.module, "SETTINGS", {})
+    if getattr(request.module, "HAS_CONFIGURED_ROOMS", False):
+        settings = settings | configured_rooms(directory.parent)
     if not hasattr(request.module, "CLUSTER"):
         with in_process_cluster(directory, settings=settings) as running:
             yield Site(running)

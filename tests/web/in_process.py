@@ -39,10 +39,11 @@ from nodes.rooms.server import process as server
 from ops.cluster.listen_address import open_listeners
 from ops.cluster.status_polling import fetch_cluster_status, fetch_status, why_cluster_not_ready
 from ops.config.application_lookup import initial_principals
+from ops.config.catalog_file import configured_catalog
 from ops.config.directory import log_directory, prepare_cluster, run_directory, term_name_for_date, write_running_config
+from ops.config.time_zone import configured_zone, set_display_zone, set_logged_zone
 from ops.config.web_address import local_web_interface, web_base_url
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.time_zone import configured_zone, set_display_zone
 from ops.web import process as web
 from ops.web.live import log_follower
 from ops.web.rooms import app as rooms_app
@@ -114,12 +115,15 @@ def in_process_cluster(
         write_running_config(directory, config)
         stack.enter_context(_logging_to(log_directory(directory) / "cluster.log"))
         stack.callback(set_display_zone, configured_zone())
+        stack.callback(set_logged_zone, None)
         set_display_zone(config.time_zone)
 
         stack.enter_context(closing_logs_in_children())
         stack.enter_context(_node(witness, partial(witness.run, config)))
         for name in (item.name for item in config.servers):
-            stack.enter_context(_node(replication_server, partial(server.run, config, name)))
+            stack.enter_context(
+                _node(replication_server, partial(server.run, config, name, configured_catalog(config)))
+            )
         if config.faculties:
             stack.enter_context(_node(faculty, lambda: faculty.run(config, [item.id for item in config.faculties])))
         stack.enter_context(_patient_pages())

@@ -17,9 +17,9 @@ from playwright.sync_api import TimeoutError as TimedOut
 
 from nodes.config.cluster import ClusterConfig
 from ops.cluster.status_polling import fetch_status
+from ops.commands.web.command import create_sign_in_link
 from ops.config.directory import config_in_force
 from ops.config.web_address import local_web_interface, web_base_url
-from ops.web.command import create_sign_in_link
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 from tests.unit.ops.command import json_lines
 from tests.web.client import Client

@@ -20,9 +20,9 @@ from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
 from ops.config.web_address import local_web_interface
+from ops.errors import REFUSED
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.exit_codes import REFUSED
-from ops.web.authentication.oidc import sessions
+from ops.web.authentication.oidc import job, provider, sessions
 from ops.web.live.grant_log import FollowedGrantLog
 from ops.web.sessions import LOAD_ANEW
 from tests.api.page_routes import urls_of
@@ -68,13 +68,13 @@ def site(tmp_path_factory):
         yield running
 
 
-def authenticate(site, name, to="/", **claims):
+def authenticate(site, name, to="/", edit_request=str, **claims):
     """Sign in at the provider. Return a client with the attempt's cookie, and the callback that it has yet to open."""
     page = Client(site.url, "en")
     with httpx2.Client(verify=False, trust_env=False, timeout=WITHIN_S) as http:
         start = http.get(f"{site.url}/entrar/oidc", params={"to": to})
         page.cookies.update(start.cookies)
-        form = http.send(start.next_request, follow_redirects=True)
+        form = http.get(edit_request(start.headers["Location"]), follow_redirects=True)
         answer = http.get(form.url, params={"claims": claims_of(name, **claims)})
         return page, http.send(answer.next_request).headers["Location"]
 
@@ -91,6 +91,20 @@ def is_signed_in(page):
 
 def last_seq(site):
     return site.cluster.active()["seq"]
+
+
+def warnings(site):
+    return [item["message"] for item in site.rows("status")[0]["diagnosis"]["causes"] if "oidc" in item["code"]]
+
+
+@contextmanager
+def provider_faults(site, faults):
+    url = f"{config_in_force(site.cluster.directory).web.oidc.issuer}/faults"
+    httpx2.get(url, params=faults, trust_env=False, timeout=WITHIN_S)
+    try:
+        yield
+    finally:
+        httpx2.get(url, trust_env=False, timeout=WITHIN_S)
 
 
 def wait_for_reload(site):
@@ -133,11 +147,15 @@ def test_lecturer_returns_to_the_page_and_needs_a_password_after_signing_out(sit
     assert not is_signed_in(copy)
 
 
-def test_student_is_told_why_and_finds_the_timetable(site, visit):
+def test_student_lands_on_the_timetable_and_can_learn_why(site, visit):
     page = visit("/registro", signed_in=False)
     sign_in_with_browser(page, "student")
+    expect(page.locator(".day-grid")).to_be_visible()
+    page.locator("#no-role a").click()
     expect(page.locator("#problem")).to_contain_text("student@example.edu, pero esta cuenta no tiene ningún rol")
     expect(page.get_by_role("button", name="Salir")).to_be_visible()
+    page.locator("#claims summary").click()
+    expect(page.locator("#claims")).to_contain_text("email: student@example.edu")
     visit.check_look(page, "sign-in-no-role")
     page.get_by_text("Ver el horario").click()
     page.wait_for_url(f"{site.url}/horario")
@@ -168,6 +186,79 @@ def test_faulty_token_or_address_is_refused(visit, claims, cause):
     assert sign_in_with_browser(page, "faulty", **LECTURER, **claims).status == 403
     assert cause in page.locator("#problem").inner_text()
     assert "/entrar" in page.goto("/sesion").url
+
+
+@pytest.mark.parametrize(
+    ("claims", "cause"),
+    [
+        ({"shared_key": True}, "HS512 is not accepted"),
+        ({"wrong_key": True}, "publishes the key"),
+        ({"token_overrides": {"exp": 1_000_000_000}}, "check the clocks"),
+        ({"token_overrides": {"nbf": 4_000_000_000}}, "check the clocks"),
+    ],
+)
+def test_unverifiable_token_fails_the_job_until_someone_signs_in(site, monkeypatch, claims, cause):
+    monkeypatch.setattr(job, "RECHECK_S", 0)  # the provider passes that check
+    assert not is_signed_in(sign_in(site, "unverified", **LECTURER, **claims))
+    assert cause in warnings(site)[0]
+    assert is_signed_in(sign_in(site, "verified", **LECTURER))
+    assert warnings(site) == []
+
+
+def test_visitor_cannot_make_the_job_fail(site):
+    assert is_signed_in(sign_in(site, "before", **LECTURER))
+    page = sign_in(site, "visitor", edit_request=lambda url: url.replace("nonce=", "nonce=x"))
+    assert "nonce" in page.text("#problem")
+    page = sign_in(site, "visitor", without_token=True)
+    assert "no ID token" in page.text("#problem")
+    for replacement in ("code=x", "other=", "error="):
+        page, callback = authenticate(site, "visitor")
+        assert page.goto(callback.replace("code=", replacement)).status == 403
+    assert warnings(site) == []
+
+
+@pytest.mark.parametrize("faults", [{"client_auth": "post"}, {"client_auth": "unencoded"}, {"unusable_keys": 1}])
+def test_lecturer_signs_in_despite_the_providers_quirks(site, faults):
+    with provider_faults(site, faults):
+        assert is_signed_in(sign_in(site, "patient", **LECTURER))
+        site.run("web", "oidc")
+
+
+def test_failing_user_info_blocks_only_incomplete_tokens(site):
+    site.run("people", "add", "complete@example.edu", "--as", "auditor")
+    address = {"email": "complete@example.edu", "email_verified": True}
+    with provider_faults(site, {"/me": 401}):
+        assert is_signed_in(sign_in(site, "complete", token_overrides=address))
+        assert warnings(site) == []
+        assert sign_in(site, "complete").response.status == 502
+    assert re.search("lacks email, email_verified.*/me responded with status 401", warnings(site)[0])
+
+
+def test_warning_ends_when_the_provider_recovers(site, monkeypatch):
+    assert is_signed_in(sign_in(site, "before", **LECTURER))
+    monkeypatch.setattr(job, "RECHECK_S", 0.2)
+    with provider_faults(site, {"/jwks": 503}):
+        assert site.browse("/entrar/oidc", signed_in=False).response.status == 502
+        assert "status 503" in warnings(site)[0]
+    wait_for(lambda: not warnings(site), "the end of the warning")
+
+
+def test_person_sees_their_claims_and_the_log_explains_the_missing_role(site, caplog):
+    page = sign_in(site, "curious", groups=["<b>former</b> lecturers"], token_overrides={"address": {"city": "Tunja"}})
+    page.click("Do you teach or book rooms?")
+    assert {"groups: <b>former</b> lecturers", "address.city: Tunja"} <= set(page.texts("#claims p"))
+    assert site.browse("/entrar", signed_in=False).count("#claims") == 0
+    assert "groups is '<b>former</b> lecturers', but web.oidc.requester_claims needs one of ['lec" in caplog.text
+    assert "address.city" in caplog.text and "Tunja" not in caplog.text
+    assert "email_verified: false" in sign_in(site, "curious", email_verified=False).texts("#claims p")
+
+
+def test_google_asks_for_an_account_after_signing_out(site, monkeypatch):
+    monkeypatch.setattr(provider, "GOOGLE_ISSUER", config_in_force(site.cluster.directory).web.oidc.issuer)
+    page = sign_in(site, "leaving", **LECTURER)
+    page.post("/salir", {})
+    response = httpx2.get(f"{site.url}/entrar/oidc", cookies=page.cookies, trust_env=False, timeout=WITHIN_S)
+    assert response.next_request.url.params["prompt"] == "select_account"
 
 
 def test_callback_needs_its_own_state_and_browser_and_works_once(site):
@@ -218,6 +309,50 @@ def test_instructor_becomes_a_requester(site, tmp_path):
     (tmp_path / "list.csv").write_text("faculty,program,hours,accounts\n2,Optics,TU 08:00-10:00,teacher@example.edu\n")
     site.run("import", tmp_path / "list.csv", "--yes")
     assert is_signed_in(page) and page.get("/registro").status == 403
+
+
+@pytest.mark.parametrize("open_to", ["faculties", None])
+def test_instructor_sees_a_published_term_in_which_lecturers_cannot_book(site, tmp_path, open_to):
+    term, name = f"Term {open_to}", f"reader-{open_to}".lower()
+    (tmp_path / "rooms.csv").write_text("room,seats\nA-1,30\n")
+    site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("term", "dates", term, "2027-01-11", "2027-04-30")
+    if open_to:
+        site.run("term", "rules", term, "--open-to", open_to)
+    when = "Mo 8-9" if open_to else "Tu 8-9"
+    site.run(
+        "request", "Optics", 1, 0, "--faculty", 1, "--term", term, "--when", when, "--account", f"{name}@example.edu"
+    )
+    page = sign_in(site, name, "/mi-semana")
+    page.click(page.find("#next"))
+    assert "Optics" in page.text("h1") and "Cancel" not in page.texts("main button")
+    page.goto("/mi-semana")
+    page.click("Add to my calendar")
+    assert "Open in my calendar app" in page.text("main")
+
+
+@pytest.mark.parametrize(
+    ("account", "is_outside"), [("ada@exmaple.edu", True), ("ada@my-example.edu", True), ("ada@example.edu", False)]
+)
+def test_address_outside_the_domains_gets_a_warning(site, tmp_path, account, is_outside):
+    warning = f"{account} is outside the university's domains (example.edu)"
+    booking = "--faculty", 1, "--account", account
+    for command in (
+        ("people", "add", account, "--as", "lecturer"),
+        ("request", "Logic", 1, 0, *booking, "--when", "Fr 8-9", "--transaction-id", account),
+        ("change", account, *booking, "--seats", 9),
+    ):
+        result = aulario(*command, "--dir", site.cluster.directory)
+        assert result.returncode == 0 and (warning in " ".join(result.stderr.split())) == is_outside, command
+    assert (warning in site.browse(f"/sistema/accesos?persona={account}", language="en").text("main")) == is_outside
+
+    (tmp_path / "list.csv").write_text(f"faculty,program,hours,accounts\n2,Of {account},Fr 9-10,{account}\n")
+    result = aulario("import", tmp_path / "list.csv", "--yes", "--dir", site.cluster.directory)
+    assert ("outside the university's domains" in " ".join((result.stdout + result.stderr).split())) == is_outside
+    page = site.browse(f"/solicitudes/{site.rows('explain', account)[0]['number']}/cambiar", language="en")
+    page.fill("[name=cuentas]", f"other.{account}")
+    page.submit()
+    assert (warning in page.text("main")) == is_outside
 
 
 def test_instructor_whose_only_class_was_denied_is_a_requester(site):
@@ -310,7 +445,7 @@ def test_every_route_treats_a_user_without_a_role_as_a_visitor(site, monkeypatch
     with httpx2.Client(base_url=site.url, headers=headers, trust_env=False, timeout=WITHIN_S) as http:
         for route in sorted(routes - {"POST /salir"}):
             assert answer(student, route) == answer(visitor, route), route
-        assert "has no role" in student.reload().text
+        assert "has no role" in student.goto("/entrar").text
         assert answer(student, "POST /salir") == answer(visitor, "POST /salir")
 
 
@@ -318,7 +453,9 @@ def test_every_route_treats_a_user_without_a_role_as_a_visitor(site, monkeypatch
 def test_students_sign_ins_log_no_event(site, count):
     before = last_seq(site)
     for number in range(count):
-        assert f"signed in as student{number}@example.edu" in sign_in(site, f"student{number}").text("#problem")
+        page = sign_in(site, f"student{number}")
+        page.click(page.find("#no-role a"))
+        assert f"signed in as student{number}@example.edu" in page.text("#problem")
     assert is_signed_in(sign_in(site, "looking", **LECTURER))
     assert last_seq(site) == before
 
@@ -351,18 +488,16 @@ def test_edited_claim_rules_end_sessions_and_apply_without_a_restart(site):
     ],
 )
 def test_page_command_and_status_name_the_cause_and_links_still_work(site, file, pattern, replacement, cause):
-    def warnings():
-        return [item["message"] for item in site.rows("status")[0]["diagnosis"]["causes"] if "oidc" in item["code"]]
-
     with edited(site, file, pattern, replacement):
         page = sign_in(site, "unlucky") if "rejected" in cause else site.browse("/entrar/oidc", signed_in=False)
         assert page.response.status == 502 and cause in page.text("#problem")
+        assert str(site.cluster.directory) not in page.text("#problem")
         check = aulario("web", "oidc", "--dir", site.cluster.directory)
         assert check.returncode != 0 and cause in " ".join(check.stderr.split())
-        assert cause in warnings()[0]
+        assert cause in warnings(site)[0]
         assert is_signed_in(site.browse("/sistema", "auditor:local"))
+    assert warnings(site) == []
     assert is_signed_in(sign_in(site, "lucky", **LECTURER))
-    assert warnings() == []
 
 
 def test_backup_has_the_settings_but_no_secret_and_restore_creates_another_key(site, tmp_path):
@@ -371,7 +506,7 @@ def test_backup_has_the_settings_but_no_secret_and_restore_creates_another_key(s
     contents = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
     assert key.secret.encode() not in contents and CLIENT_SECRET.encode() not in contents
     restored = tmp_path / "restored"
-    assert "no client secret" in aulario("restore", tmp_path / "backup", "--dir", restored).stdout
+    assert "oidc/client-secret  the client secret" in aulario("restore", tmp_path / "backup", "--dir", restored).stdout
     assert read_session_key(restored) not in (None, key)
     original = config_in_force(site.cluster.directory).web.oidc
     assert config_in_force(restored).web.oidc.access_settings() == original.access_settings()

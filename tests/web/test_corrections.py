@@ -8,10 +8,11 @@ from io import BytesIO
 from playwright.sync_api import expect
 from python_calamine import CalamineWorkbook
 
-from nodes.rooms.catalog_file import format_catalog_csv
+from ops.config.catalog_file import format_catalog_csv
 from projections.rooms.domain.catalog import default_catalog
 
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
+HAS_CONFIGURED_ROOMS = True
 
 
 def open_small_term(site, term, tmp_path):

@@ -39,6 +39,7 @@ def test_meeting_is_drawn_between_its_hours_and_listed_on_a_phone(visit: Visitor
     assert box["x"] + box["width"] == pytest.approx(eleven["x"], abs=3)
     visit.check_look(page, "day-grid")
     page.set_viewport_size({"width": 390, "height": 844})
+    page.locator("#buildings a").first.click()
     expect(page.locator(".room-row").first.locator("li:visible")).to_contain_text(
         ["Libre 8:00–9:30", "9:30–11:00", "Libre 11:00–18:00"]
     )

@@ -1,4 +1,4 @@
-"""From a new cluster to a full calendar, with the example files."""
+"""Pages of a new cluster, in which no other test has booked."""
 
 from __future__ import annotations
 
@@ -41,5 +41,19 @@ def test_first_steps_lead_from_a_trial_booking_to_a_full_calendar(tmp_path):
         assert page.text("h1") == "Monday, October 12"
         assert page.count(".day-grid .is-weekly") == courses.text.count(",Mon")
         page.goto("/hoy")
+        assert page.texts("#first-steps .count") == ["✓", "✓", "✓", "4"]  # the term is still a draft
+        page.click(page.find("#first-steps .main"))
+        page.check("Open to faculties")
+        page.submit()
+        page.goto("/hoy")
         assert not page.count("#first-steps")
         assert not page.count("#tour")
+
+
+def test_unused_initial_term_is_not_listed_after_another_is_chosen(tmp_path):
+    with in_process_cluster(tmp_path) as cluster:
+        site = Site(cluster)
+        site.run("term", "dates", "next", "2040-01-09", "2040-04-27")
+        assert cluster.config.term in site.browse("/periodos").texts("#terms a")
+        site.run("term", "use", "next")
+        assert cluster.config.term not in site.browse("/periodos").texts("#terms a")

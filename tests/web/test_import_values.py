@@ -7,11 +7,23 @@ import shlex
 from uuid import uuid4
 
 import pytest
+from playwright.sync_api import expect
 
+from tests.configured_rooms import configured_rooms
 from tests.process.running_cluster import aulario
+from tests.web.client import Upload
+from tests.web.in_process import in_process_cluster
+from tests.web.site import Site
 from tests.web.test_wishes import open_term, preview, send
 
 ROOMS = "Aula,Tipo,Cupo\nA1,Aula,30\nL1,Laboratorio,30\n"
+
+
+@pytest.fixture
+def site(tmp_path):
+    """A cluster for each test, because kept answers apply to later lists with similar titles."""
+    with in_process_cluster(tmp_path / "c", settings=configured_rooms(tmp_path)) as running:
+        yield Site(running)
 
 
 @pytest.fixture
@@ -24,13 +36,13 @@ def test_meaning_chosen_on_the_page_is_kept_for_the_command(site, browse, check_
     text = "Curso,Forma,Horario\nArte,Cátedra,Lunes 8-9\nDerecho,Cátedra,Martes 8-9\nRedes,<Taller>,Jueves 8-9\n"
     page = browse("/pedir/lista")
     preview(page, text, term=term)
-    assert "Cátedra 2, <Taller> 1" in page.text("#values summary")
+    assert "Cátedra 2, <Taller> 1" in page.text("#values td summary")
     page.select("#valor-1-2", "estas semanas")
     page.fill("#valor-1-2-texto", "impares")
-    page.click("Aplicar los significados")
+    page.click("Leer el archivo así")
     assert "impares" in page.text("#answer-error")
-    page.select("#valor-1-2", "necesita laboratorio")
-    page.click("Aplicar los significados")
+    page.select("#valor-1-2", "laboratorio")
+    page.click("Leer el archivo así")
     send(page, "Reservar aula para 3 grupos")
 
     (file := tmp_path / "lista.csv").write_text(text)
@@ -43,7 +55,7 @@ def test_meaning_chosen_on_the_page_is_kept_for_the_command(site, browse, check_
     assert "Campo aún no tiene significado" in page.text("#unclear")
     check_look(page, "import-values")
     page.select("#valor-1-1", "omitir la fila")
-    page.click("Aplicar los significados")
+    page.click("Leer el archivo así")
     send(page, "Guardar las respuestas")
 
     preview(page, text, term=term)
@@ -63,16 +75,42 @@ def test_example_that_the_command_prints_can_be_pasted(site, term, tmp_path):
     assert "3 unchanged, 0 missing" in site.run(*command, "--forget-answers")
 
 
-def test_columns_chosen_on_the_page_are_kept_on_request(browse, site, term, tmp_path):
+def test_columns_chosen_on_the_page_are_kept(browse, site, term, tmp_path):
     open_term(site, term, ROOMS, tmp_path)
     page = browse("/pedir/lista")
     preview(page, "Ders,Saat\nArte,Lunes 8-9\n", term=term)
-    page.check("#recordar")
+    page.select("Ders", "program")
+    page.select("Saat", "hours")
     page.click("Vista previa")
     send(page, "Reservar aula para un grupo")
-    preview(page, "Ders,Saat\nDerecho,Martes 8-9\n", term=term)
+    preview(page, "Saat,Bina,Ders\nMartes 8-9,Norte,Derecho\n", term=term)
     assert "columnas guardadas" in page.text("#answers")
     assert "Derecho" in page.text("#new")
+
+
+def test_values_of_a_room_list_get_meanings_in_its_preview(browse, check_look, term):
+    page = browse("/periodos")
+    page.fill("#periodo", term)
+    page.upload("#archivo", Upload("aulas.csv", b"Aula,Cupo,Destino\nA1,30,Teoria\nA2,30,Teoria\nT1,20,Taller\n"))
+    page.click("Vista previa")
+    check_look(page, "room-values")
+    page.select("#valor-1-2", "laboratorio")
+    page.click("Leer el archivo así")
+    assert page.texts("section:last-child td")[:3] == ["Campus", "2", "1"]
+
+
+def test_confirming_with_an_unapplied_choice_shows_a_new_preview(site, visit, term, tmp_path):
+    open_term(site, term, ROOMS, tmp_path)
+    page = visit(f"/pedir/lista?periodo={term}")
+    text = b"Facultad,Curso,Forma,Horario\n1,Arte,Aula,Lunes 8-9\n1,Cine,Aula,Martes 8-9\n1,Redes,Taller,Jueves 8-9\n"
+    page.locator("#archivo").set_input_files({"name": "lista.csv", "mimeType": "text/csv", "buffer": text})
+    page.get_by_role("button", name="Vista previa").click()
+    page.locator("#values td summary").first.click()
+    page.locator("#valor-1-2").select_option("skip")
+    page.get_by_role("button", name="Reservar aula para 3 grupos").click()
+    page.get_by_role("button", name="Reservar aula para 2 grupos").click()
+    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    assert sorted(row["program"] for row in site.rows("allocations", "--term", term)) == ["Arte", "Cine"]
 
 
 def test_json_has_unclear_rows_on_request(site, term, tmp_path):
@@ -89,7 +127,7 @@ def test_coordinator_who_skips_another_faculty_answers_only_for_their_own(site, 
     page = browse("/pedir/lista", "faculty:2", "program:2/*")
     preview(page, header + "2,Arte,A,Lunes 8-9\n2,Coro,A,Martes 8-9\n1,Redes,B,Jueves 8-9\n")
     page.select("#valor-1-2", "omitir la fila")
-    page.click("Aplicar los significados")
+    page.click("Leer el archivo así")
     send(page, "Reservar aula para 2 grupos")
 
     preview(page, header + "2,Danza,B,Jueves 8-9\n")

@@ -201,3 +201,12 @@ def test_undo_is_refused_once_all_its_meetings_have_ended(site, browse, term):
     page.click("Change past meetings too")
     page.submit()
     assert "large" not in meetings(site, term)["Art"]
+
+
+@pytest.mark.parametrize("command", ["room undo", "undo-import"])
+def test_logged_zone_decides_which_meetings_have_ended(site, term, send, command):
+    site.run("term", "zone", "Asia/Kathmandu")
+    change = move(site, term, "Mo 8-10", "ana") if command == "room undo" else send(WRONG_LIST)
+    site.cluster.set_time("2026-10-12 04:30+00:00")  # 10:15 in Kathmandu
+    site.run(*command.split(), change, "--yes", *(["--reason", "typo"] if command == "room undo" else []))
+    assert meetings(site, term)["Art"] == "05 small, 12 large, 19 small, 26 small, 02 small"

@@ -195,6 +195,18 @@ def test_a_whole_class_a_begun_meeting_and_a_colleagues_class_cannot_be_cancelle
     assert lecturer.count("#cancel") == 0
 
 
+def test_the_feed_of_an_https_site_has_no_unencrypted_link(site, lecturer, visit, monkeypatch):
+    request = lecturer.request
+    https = {"X-Forwarded-Proto": "https", "Origin": site.url.replace("http:", "https:")}
+    monkeypatch.setattr(
+        lecturer, "request", lambda method, url, body, headers: request(method, url, body, headers | https)
+    )
+    lecturer.click("Add to my calendar")
+    assert lecturer.link("Open in my calendar app")["href"] == lecturer.value("#enlace").replace("https:", "webcals:")
+    assert "iPhone" in lecturer.text("main")
+    visit.check_look(lecturer, "my-feed-https")
+
+
 def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course, lecturer):
     lecturer.click("Add to my calendar")
     url, application = lecturer.value("#enlace"), Client(site.url)
@@ -223,7 +235,9 @@ def test_a_coordinator_edits_the_accounts_and_staff_who_teach_get_a_week(site, c
     coordinator.fill("Lecturers' accounts", "Marta Gil <Marta@Example.edu>")
     coordinator.submit()
     coordinator.submit()
-    assert lecturer.reload().status == 404
+    lecturer.goto("/mi-semana")
+    assert course.name in lecturer.text("#bookings")
+    assert lecturer.texts("#next") == []
     marta = ProxyClient(site, "marta@example.edu")
     marta.click("My week")
     assert course.name in marta.text("#next")
@@ -275,6 +289,23 @@ def test_the_form_names_the_rule_that_removes_free_rooms(site, query, rule):
     assert "No suitable room" not in lecturer.text("#rooms")
 
 
+def test_requests_of_earlier_terms_stay_available(site, course, check_look):
+    lecturer = linked_requester(site, f"earlier-{course.account}")
+    url = ask(lecturer, course.room, "Viva", fecha="2026-08-27")
+    lecturer.goto("/mi-semana")
+    assert not lecturer.links("Earlier requests")
+    site.cluster.set_time("2027-08-24 10:00")
+    lecturer.reload()
+    assert "no current classes or requests" in lecturer.text("main")
+    lecturer.click("Earlier requests")
+    [row] = lecturer.texts("#bookings li")
+    assert row.startswith(f"Viva {TERM} · ") and "August 27" in row and course.room in row
+    lecturer.cookies["aulario-language"] = "es"
+    lecturer.reload()
+    check_look(lecturer, "earlier-requests")
+    assert lecturer.click("Viva").url == url
+
+
 def test_a_phone_shows_the_next_room_at_once_and_needs_few_taps(site, course, visit, check_look):
     lecturer = linked_requester(site, course.account)
     page = visit.show(lecturer)
@@ -285,7 +316,7 @@ def test_a_phone_shows_the_next_room_at_once_and_needs_few_taps(site, course, vi
     page.get_by_role("button", name="Cancel this meeting").click()
     expect(page.locator("#meeting")).to_contain_text("This meeting was cancelled")
 
-    page.get_by_role("link", name="Calendar").click()
+    page.goto(f"{site.url}/aulas")
     expect(page.get_by_label("Building")).to_be_hidden()
     page.get_by_text("Date and filters").click()
     expect(page.get_by_label("Building")).to_be_visible()

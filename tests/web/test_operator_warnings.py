@@ -3,9 +3,10 @@
 import time
 
 import pytest
+from playwright.sync_api import expect
 
 from ops.config.machine_zone import machine_uses_utc
-from tests.process.running_cluster import aulario, metrics
+from tests.process.running_cluster import aulario, metrics, wait_for
 from tests.web.site import new_context
 
 
@@ -46,5 +47,9 @@ def test_missing_zone_is_reported_and_the_browsers_is_suggested(site, browser, b
         page = context.new_page()
         for path in ("/hoy", "/periodos/fechas?periodo=T", "/periodos/reglas?periodo=T"):
             page.goto(site.url + path)
-            assert page.inner_text("#no-zone code") == 'time_zone = "Europe/Madrid"'
+            page.click("#no-zone a")
+            expect(page.locator("#zona")).to_have_value("Europe/Madrid")
     check_look(browse("/hoy"), "missing-zone")
+    site.run("term", "zone", "Europe/Madrid")
+    wait_for(lambda: not any("time zone" in text for text in warnings(site)), "both servers to have the zone")
+    assert "time_zone" not in aulario("term", *command, "--dir", site.cluster.directory).stderr

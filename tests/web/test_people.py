@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from ops.cluster.grants.model import TOKEN, AccessGrant, hash_secret, now_us
+from ops.errors import REFUSED, USAGE
 from ops.log.reader import committed_batches, open_log_readonly
-from ops.terminal.exit_codes import REFUSED, USAGE
 from ops.web.api.tokens import READ_ONLY
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.history.store import RequestHistory
@@ -155,6 +155,7 @@ def test_a_removed_persons_unlogged_token_is_dropped_and_their_revocation_is_for
 
 
 def test_a_persons_page_lists_their_classes_even_without_times_or_rooms(site):
+    site.run("term", "open", "undated", "--rooms", site.cluster.directory / "rooms.csv", "--yes")
     options = "--faculty", 1, "--term", "undated", "--account", "teo@example.edu"
     site.run("request", "Algebra", 1, 0, *options)
     site.run("request", "Zoology", 900, 0, *options, code=REFUSED)
@@ -163,6 +164,38 @@ def test_a_persons_page_lists_their_classes_even_without_times_or_rooms(site):
     assert page.texts("#bookings td:last-child") == ["Needs a room", "Booked"]
     page.goto(f"{PEOPLE}?buscar=teo")
     assert page.texts("#people a") == ["teo@example.edu"]
+
+
+def test_future_classes_and_bookings_of_a_removed_person_need_a_decision(site, check_look):
+    account, faculty = "emeritus@example.edu", ("--faculty", 1)
+    for name, when in (("Weekly", "Th 8-9"), ("Ended today", "2026-08-24 8-9"), ("Later today", "2026-08-24 15-16")):
+        site.run("request", name, 1, 0, *faculty, "--when", when, "--account", account, "--transaction-id", name)
+    ask(ProxyClient(site, account), "Study", "Own booking", fecha="2026-09-02")
+
+    def decisions():
+        page = site.browse("/hoy?ver=removed_person", language="en")
+        return sorted(
+            row.partition(f" {account}")[0] for row in page.texts("#removed_person .rows p") if account in row
+        )
+
+    assert decisions() == []
+    site.run("people", "remove", account)
+    assert decisions() == ["Later today", "Own booking", "Weekly"]
+    check_look(site.browse("/hoy?ver=removed_person"), "removed-person")
+    assert {"Own booking", "Weekly"} <= {row["section"] for row in site.rows("today") if account in row["detail"]}
+    site.run("change", "Weekly", *faculty, "--account", "successor@example.edu")
+    assert decisions() == ["Later today", "Own booking"]
+
+
+def test_people_lists_staff_first_and_lecturers_only_in_a_search(site):
+    site.run("request", "Botany", 1, 0, "--faculty", 1, "--when", "Mo 8-9", "--account", "a.vega@example.edu")
+    site.run("people", "add", "z.vega@example.edu", "--as", "reader")
+    page = site.browse(PEOPLE, language="en")
+    assert "z.vega" in page.text("#people") and "a.vega" not in page.text("#people")
+    page.click(page.find("#lecturers a"))
+    assert "a.vega" in page.text("#people") and "z.vega" not in page.text("#people")
+    page.goto(f"{PEOPLE}?buscar=vega")
+    assert page.texts("#people a") == ["z.vega@example.edu", "a.vega@example.edu"]
 
 
 def test_people_shows_configured_roles_until_the_log_overrides_them(site):

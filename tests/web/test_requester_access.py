@@ -10,7 +10,7 @@ from websockets.exceptions import ConnectionClosed, InvalidStatus
 from websockets.sync.client import connect
 
 from ops.config.directory import config_in_force
-from ops.terminal.exit_codes import USAGE
+from ops.errors import USAGE
 from ops.web import process, server
 from ops.web.api.app import ENDPOINTS
 from ops.web.authentication import UserSessions
@@ -32,6 +32,7 @@ ALLOWED = {
     "GET /pedir/aula/espera",
     "GET /mi-semana",
     "GET /mi-semana.ics",
+    "GET /mi-semana/anteriores",
     "GET /mi-semana/calendario",
     "POST /mi-semana/calendario",
     "GET /reunion",
@@ -162,6 +163,7 @@ def test_a_requesters_link_needs_an_account_name_and_a_similar_one_is_questioned
         assert "The lecturer ines.peña@example.edu already exists" in create_link(similar)
     assert create_link("inse.peña@example.edu") == ""  # asked twice
     assert create_link("pablo.mora@example.edu") == ""
+    page.click(page.find("#lecturers a"))
     assert "Lecturer" in page.text("#people")
 
 

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from ops.terminal.exit_codes import OK, REFUSED
+from ops.commands.terminal.exit_codes import OK
+from ops.errors import REFUSED
 from tests.process.wire_client import Clients, Dealer, ack, sol, wire_clients
 from tests.process.wire_keys import WireKeys
 from tests.web.site import Site, Visitor

@@ -22,7 +22,8 @@ def test_a_lecturer_asks_in_four_clicks_and_a_coordinator_approves_in_two_after_
     coordinator = visit(site.new_link("faculty:1", "program:1/*"), signed_in=False, language="en")
     expect(coordinator.locator("#live")).to_have_class("state live")
 
-    lecturer.get_by_role("link", name="Calendar").click()
+    lecturer.get_by_role("link", name="My week").wait_for()
+    lecturer.goto("/aulas")
     lecturer.get_by_role("link", name="Go to Tuesday").click()
     lecturer.get_by_role("link", name="A-1, 14:00–15:00").click()
     expect(lecturer.get_by_label("Title")).to_be_focused()

@@ -263,7 +263,7 @@ def test_the_form_names_the_rule_that_a_request_breaks(lecturer, room, fields, r
     ask(lecturer, room, "Against the rules", **fields)
     assert rule in lecturer.text("#rooms .note")
     lecturer.click("My week")
-    assert "There are no classes or requests" in lecturer.text("main")
+    assert "There are no current classes or requests" in lecturer.text("main")
 
 
 def test_suggested_times_are_within_the_opening_hours(coordinator):
@@ -305,7 +305,8 @@ def test_a_new_term_is_proposed_the_last_rules_and_is_hidden_while_it_is_prepare
     site.run("request", "--faculty", 1, "Draft course", 1, 0, "--when", "Mo 8-9", "--term", "2027-1")
     operator = ProxyClient(site, OPERATOR, "/aulas?periodo=2027-1")
     operator.click("Set the rules")
-    assert operator.is_checked("[value=operators]")
+    assert operator.is_checked("[name=status][value=faculties]")
+    operator.check("[name=status][value=draft]")
     assert operator.value("Opening hours") == "Mon-Fri 08:00-20:00, Sat 09:00-12:00"
     operator.fill("Opening hours", "always")
     operator.fill("Rooms without approval", "Studdy")

@@ -107,7 +107,7 @@ def test_limits_and_publication_are_set_by_command_and_page(site, ruled_term, br
     assert "up to 2031-03-15" in ask(site, ruled_term, "Talk").reason
     assert "do not see the term" in site.run("term", "rules", ruled_term, "--open-to", "operators")
     page = browse(f"/periodos/reglas?periodo={ruled_term}", language="en")
-    page.check("Publish the term")
+    page.check("[name=status][value=published]")
     page.fill("#days_ahead", "")
     page.submit()
     check_look(page, "published-rules")
@@ -153,6 +153,4 @@ def test_new_term_from_a_file_copies_the_rules_if_asked(site, ruled_term, tmp_pa
         check_look(page, "copied-rules")
     page.submit()
     rules = site.rows("term", "rules", new_term)[0]["rules"]
-    assert (rules is not None) == copies_rules
-    if copies_rules:
-        assert (rules["open_to"], rules["lock_past"], rules["request_rooms"]) == ("operators", True, ["Main"])
+    assert (rules["open_to"], rules["request_rooms"]) == ("operators", ["Main"] if copies_rules else [])

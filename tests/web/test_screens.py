@@ -13,7 +13,7 @@ import pytest
 from playwright.sync_api import expect
 
 import ops
-from ops.terminal.exit_codes import REFUSED
+from ops.errors import REFUSED
 from tests.web.site import Site, Visitor
 
 SCREENS: Final = {

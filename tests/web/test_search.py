@@ -71,15 +71,38 @@ def page(request, site):
 
 
 def test_classes_are_listed_with_their_next_meetings(page):
-    assert search(page, "cdae") == [
-        "CDAE 1000 A Markets Today 7:00–8:00 · A-1 Thursday, October 15 7:00–8:00 · A-1",
-        "CDAE 1010 A Trade Today 15:00–16:00 · Cancelled Thursday, October 15 15:00–16:00 · A-1",
-        "CDAE 2990 A Food Systems Today 11:40–12:55 · A-2 (moved)",
-        "CDAE 2990 B Food Systems Friday, October 16 8:00–9:00 · A-1",
+    search(page, "cdae")
+    assert page.texts("#classes a") == ["CDAE 1000 A", "CDAE 1010 A", "CDAE 2990 A", "CDAE 2990 B"]
+    assert page.find("#classes li", "Trade").texts("p + div p") == [
+        "Today, 15:00–16:00 · Cancelled",
+        "Thursday, October 15, 15:00–16:00 · A-1",
+        "Tuesday, October 20, 15:00–16:00 · A-1",
     ]
+    assert page.find("#classes li", "2990 A").texts("p + div p")[0] == "Today, 11:40–12:55 · A-2 (moved)"
     assert search(page, "food sys") == search(page, "cdae2990")
     page.click(page.find_all("#classes a")[0])
     assert page.text("h1").startswith("CDAE 2990 A")
+
+
+def test_cancelled_meetings_on_later_days_are_listed(site, browse):
+    request = "request", "--faculty", 1, "--term", TERM
+    site.run(*request, "Optics", 1, 0, "--when", "We Fr 18-19", "--need", "Hall", "--transaction-id", "optics")
+    site.run("release", "optics", "--faculty", 1, "--from", "2026-10-14", "--until", "2026-10-23", "--reason", "strike")
+    site.run(*request, "Concert", 1, 0, "--when", "2026-10-17 18-19")
+    page = browse("/hoy", language="en")
+    search(page, "optic")
+    assert page.texts("#classes p + div p") == [
+        "Tomorrow, 18:00–19:00 · Cancelled",
+        "Friday, October 16, 18:00–19:00 · Cancelled",
+        "Wednesday, October 21, 18:00–19:00 · Cancelled",
+        "Wednesday, October 28, 18:00–19:00 · Hall",
+    ]
+    search(page, "concer")
+    page.click(page.find("#classes a"))
+    page.click(page.find("#meeting button", "Cancel"))
+    page.submit()
+    page.submit()
+    assert search(page, "concer") == ["Concert Saturday, October 17, 18:00–19:00 · Cancelled"]
 
 
 def test_imported_section_without_a_room_is_found(page):
@@ -103,7 +126,7 @@ def test_only_staff_and_owners_find_what_is_not_public(site, browse):
     assert sorted(staff.texts("#classes a")) == ["Secret draft", "Secret party", "Secret viva"]
     assert search(staff, "noeth")[0].startswith("CDAE 2990 A")
     assert search(linked_requester(site, "eva@example.edu"), "secret") == [
-        "Secret viva Wednesday, October 21 14:00–15:00 · A-2 (not confirmed)"
+        "Secret viva Wednesday, October 21, 14:00–15:00 · A-2 (not confirmed)"
     ]
     for page in (linked_requester(site, "ana@example.edu"), browse("/horario", language="en", signed_in=False)):
         for text in ("secret", "noeth", "eva@", "requests", "viva"):

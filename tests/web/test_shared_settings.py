@@ -3,6 +3,8 @@
 from tests.process.running_cluster import aulario
 from tests.web.client import Upload
 
+HAS_CONFIGURED_ROOMS = True
+
 
 def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site, browse, check_look, tmp_path):
     rows = "Facultad;Programa;Salones\nEnfermería;Anatomía;1\nDerecho;Penal;1\nCiencia;Lógica;1\n"
@@ -44,6 +46,7 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
 
     configured_term = site.cluster.config.term
     site.run("request", "Opening", 1, 0, "--faculty", 1, "--term", "next", "--new")
+    site.run("term", "dates", "later", "2040-01-09", "2040-04-27")
     page = browse("/periodos", language="en")
     check_look(page, "current-term")
     assert browse("/periodos", "faculty:1").post("/periodos/actual", {"periodo": "next"}).status == 403
@@ -53,7 +56,7 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
         assert page.value("#actual") == "next"
         assert browse("/pedir").value("#periodo") == "next"
         requested = aulario("request", "Botany", 1, 0, "--faculty", 1, "--dir", site.cluster.directory)
-        assert f"aulario.toml has the term {configured_term}, but the current term is next" in requested.stderr
+        assert configured_term not in requested.stderr
         assert term_of("Botany") == "next"
         assert sorted(requesting_programs()) == ["Botany", "Opening"]
         assert aulario("term", "use", "next", "--dir", site.cluster.directory).stderr == ""

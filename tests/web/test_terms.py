@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import expect
 from python_calamine import CalamineWorkbook
 
-from nodes.imports.rooms import read_rooms
+from ops.lists.rooms import read_rooms
 from tests.unit.imports.files import workbook
 from tests.web.client import Upload
 from tests.web.site import Site, Visitor
@@ -18,6 +18,7 @@ from tests.web.site import Site, Visitor
 ROOMS = "Salas 2026\n\nEdificio;Aula;Tipo;Puestos\nNorte;101;Salón;40\nNorte;102;Salón;60\nSur;201;Laboratorio;24\n"
 
 SETTINGS = {"AULARIO_NOW": "2030-12-02"}
+HAS_CONFIGURED_ROOMS = True
 
 
 def preview_rooms(page, term, text):
@@ -114,7 +115,9 @@ def test_term_rooms_can_be_imported_from_a_file(visit, browse):
     page.get_by_role("button", name="Vista previa").click()
     expect(page.locator("h1")).to_have_text("3 aulas para el periodo 2030-1")
     expect(page.locator("main")).to_contain_text("se leyó como Windows-1252")
-    expect(page.locator("main tbody tr")).to_have_text([re.compile("Norte.*40–60$"), re.compile("Sur.*24$")])
+    expect(page.locator("section:last-child tbody tr")).to_have_text(
+        [re.compile("Norte.*40–60$"), re.compile("Sur.*24$")]
+    )
     visit.check_look(page, "room-list")
     page.get_by_role("button", name="Usar estas aulas").click()
     expect(page.locator(".room-row")).to_have_count(3)
@@ -138,31 +141,6 @@ def test_room_is_reserved_for_the_faculty_named_in_the_list(browse, check_look):
     check_look(page, "kept-room")
     page.click("Ver como tabla")
     assert "Ingeniería" in page.find("#rooms tr", "201").text()
-
-
-def test_room_import_replaces_sample_rooms_and_asks_about_renamed_allocated_rooms(site, browse, check_look):
-    request = "request", "Historia", 1, 0, "--faculty", 2, "--term", "2030-3"
-    site.run(*request)
-    page = browse("/periodos")
-    preview_rooms(page, "2030-3", ROOMS)
-    assert "reemplazan las aulas de muestra: una solicitud pierde las suyas" in page.text("main")
-    site.run("request", "Latín", 1, 0, "--faculty", 2, "--term", "2030-3")
-    page.click("Usar estas aulas")
-    assert "No se cambió nada: las aulas se modificaron" in page.text(".note")
-    assert page.texts("main li:has(a)") == ["Historia B01-C01", "Latín B01-C02"]
-    page.click("Usar estas aulas")
-    assert page.count("#plan a.room") == 3
-    page.goto("/solicitudes?programa=Historia")
-    page.click("Historia")
-    assert "canceló la reserva: las aulas de muestra se reemplazaron" in page.text("main")
-
-    site.run(*request, "--new")
-    preview_rooms(page, "2030-3", ROOMS.replace("101", "101 Turing"))
-    assert "Un aula asignada no está en el archivo. ¿Cambió de nombre?" in page.text("fieldset")
-    check_look(page, "renamed-room")
-    page.check("101 Turing es el aula 101")
-    page.click("Usar estas aulas")
-    assert "101%20Turing" in page.find("#plan a.taken")["href"]
 
 
 def test_sheets_can_be_chosen(browse, check_look):
@@ -208,14 +186,6 @@ def test_room_list_with_an_error_cannot_be_submitted(browse, text, message):
     preview_rooms(page, "2030-2", text)
     assert message in page.text("main")
     assert page.buttons("Usar estas aulas") == []
-
-
-def test_sample_rooms_notice_links_to_the_room_import(site, browse):
-    term = site.cluster.config.term
-    page = browse(f"/aulas?periodo={term}")
-    assert f"El periodo {term} tiene aulas de muestra" in page.text("main")
-    page.click("Importar aulas")
-    assert page.count("#archivo") == 1
 
 
 def test_rooms_are_released_with_a_reason(site, browse, visit):
@@ -311,6 +281,8 @@ def test_calendar_feed_reflects_corrections_until_it_is_revoked(site, browse, ch
     cache_headers = {"If-None-Match": first.headers["etag"]}
     assert subscriber.get(url, cache_headers).status == 304
     site.run("room", "close", room, "--move", "--reason", "pintura", "--term", "2033-1")
+    # A feed may be five seconds old, unless a page has shown the change.
+    page.goto(page.url)
     moved = subscriber.get(url, cache_headers).text
     assert (moved.count("SEQUENCE:1"), room in moved) == (2, False)
 

@@ -7,11 +7,10 @@ from threading import Event
 
 import pytest
 
-from nodes.rooms.client import batches
+from nodes.rooms.client.connection import PrimaryConnection
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.transport import sockets
 from ops.services.imports.undo_sending import UndoSender
 from ops.web.rooms.pages.uploads import import_undo
 from projections.rooms.commands import ACCEPTED, Reserve
@@ -87,16 +86,19 @@ def test_page_shows_progress_and_undoes_rows_that_follow_its_plan(site, running,
     assert running.send_row().code == SUPERSEDED
 
 
-def test_all_batches_share_one_connection_to_each_server(site, running, monkeypatch):
-    connect, endpoints = sockets.connect_pipelined_dealer, []
-    monkeypatch.setattr(
-        sockets, "connect_pipelined_dealer", lambda *values: endpoints.append(values[1]) or connect(*values)
-    )
-    monkeypatch.setattr(batches, "BATCH_MAX", 2)
-    monkeypatch.setattr(batches, "ROUND_US", 30_000_000)  # a slow answer would cause a new connection
+def test_all_batches_use_the_kept_connection_of_the_interface(site, running, monkeypatch):
+    ask, connections = PrimaryConnection.ask, []
+
+    def record_connection(connection, *values, **options):
+        connections.append(connection)
+        return ask(connection, *values, **options)
+
+    monkeypatch.setattr(PrimaryConnection, "ask", record_connection)
+    monkeypatch.setattr("nodes.rooms.client.sender.BATCH_MAX", 2)
     site.browse(running.undo_path, language="en").click("Undo the import")
     wait_for(lambda: not site.rows("undo-import", running.id, "--dry-run"), "the undo")
-    assert endpoints == [server.requests for server in site.cluster.config.servers]
+    assert len(connections) > 2
+    assert set(connections) == {connections[0]}
 
 
 COUNT_LOADS = """

@@ -10,6 +10,8 @@ from playwright.sync_api import expect
 from nodes.rooms.client.request_lists import AT_ONCE_MAX
 from tests.web.client import Upload
 
+HAS_CONFIGURED_ROOMS = True
+
 WISHES = """Facultad;Programa;Salones;Laboratorios;Puestos
 Ciencias;Biología;2;1;
 Ciencias;Física;1;0;30
@@ -208,29 +210,29 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(browse, che
     page.select("Unidad", "facultad")
     page.click("Vista previa")
     assert "falta la columna de los días" in page.text("[role=alert]")
-    assert page.value("Patrón") == "days"
+    assert "Ninguna columna se lee como: días, fechas" in page.text("[role=alert]")
+    page.select("Patrón", "days")
     page.click("Vista previa")
     assert "podrían identificar un curso: Serie" in page.text("#warnings")
     check_look(page, "merged-courses")
-    page.click("Elegir columnas y hojas")
     page.select("Serie", "programa")
-    page.click("Vista previa")
+    page.click("Leer el archivo así")
     assert "Geología 2300 A" in page.text("#new")
     assert page.count("#warnings") == 0
 
 
 @pytest.mark.parametrize("header", ["Wat;Wie;Wanneer;Hoeveel\n", ""])
-def test_first_rows_are_shown_if_the_header_is_not_recognized(browse, check_look, header):
+def test_samples_are_shown_if_the_header_is_not_recognized(browse, check_look, header):
     rows = [[f"Sueco {number}", "Vega", f"Sábado {number + 13}:00-{number + 14}:00", "25"] for number in range(1, 8)]
     page = browse("/pedir/lista")
     preview(page, header + "\n".join(map(";".join, rows)))
-    titles = header.strip().split(";") if header else [f"Columna {number}" for number in range(1, 5)]
-    assert page.texts("#first-rows label") == titles
-    assert page.texts("#first-rows td") == [cell for row in rows[:5] for cell in row]
-    check_look(page, "first-rows")
+    titles = header.strip().split(";") if header else [str(number) for number in range(1, 5)]
+    assert page.texts("#values td > label") == titles
+    assert page.texts("#values td.soft")[:2] == ["Sueco 1 | Sueco 2 | Sueco 3", "Vega"]
+    check_look(page, "column-samples")
     page.select("#facultad", "Ciencias")
-    for title, field in zip(titles, ("program", "instructor", "hours", "seats"), strict=True):
-        page.select(title, field)
+    for number, field in enumerate(("program", "instructor", "hours", "seats"), 1):
+        page.select(f"#columna-{number}", field)
     page.click("Vista previa")
     assert page.text("#counts .new") == "7 nuevas"
     assert re.search("Sueco 1.*14:00.*25 estudiantes", page.texts("#new tbody tr")[0])

@@ -1,5 +1,6 @@
 """Run a locker server that accepts requests from operators: `python lockers_server.py a`."""
 
+import os
 import sys
 from pathlib import Path
 
@@ -33,7 +34,7 @@ class LockersFrontend(ApplicationFrontend):
 
 roles = RolePermissions({**NODES, **PEOPLE}, {REQUESTS: {"operator": (str,)}})
 try:
-    config = load(Path("cluster/aulario.toml"), {}, {})
+    config = load(Path("cluster/aulario.toml"), os.environ, {})
     server.run(config, sys.argv[1], Application(Lockers(100), LockersFrontend, roles))
 except EsError as error:
     sys.exit(f"Error: {error}")

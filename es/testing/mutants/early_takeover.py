@@ -2,21 +2,37 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from es.replication.backup import BackupRole
-from es.replication.effects import ClientAnswer
-from es.replication.messages import Beacon, Member
+from es.replication.clock_reading import ClockReading
+from es.replication.effects import ClientAnswer, Refusal
+from es.replication.messages import NUMBER_END, Beacon, Member
+from es.replication.primary import PrimaryRole
 from es.replication.read_queue import ReadQueue
 from es.replication.replica import Replica
 from es.replication.witness import Witness
 from es.testing.mutants import Mutant
 
 _take_ready = ReadQueue.take_ready
+_read_position = PrimaryRole.read_position
 _on_beacon = BackupRole.on_beacon
 _record_contact = Witness._record_contact
 
 
 def _accept_equal_stamp(self: ReadQueue, commit_seq: int, confirmed_stamp: int) -> list[ClientAnswer]:
     return _take_ready(self, commit_seq, confirmed_stamp + 1)
+
+
+def _report_commit_point_at_once(self: PrimaryRole, waiter: Any, now: ClockReading) -> Refusal | None:
+    was_opened, self.opened = self.opened, True
+    refusal = _read_position(self, waiter, now)
+    self.opened = was_opened
+    return refusal
+
+
+def _read_without_departed(self: PrimaryRole, _now_us: int) -> int:
+    return min(self._acknowledged_stamps(self.required_members - self._departed_members.keys()), default=NUMBER_END)
 
 
 def _keep_signal_after_beacon(self: BackupRole, beacon: Beacon, now_us: int) -> None:
@@ -34,6 +50,19 @@ def _keep_signal_after_message(self: Witness, member: Member, now_us: int) -> No
 TAKEOVER_MUTANTS: dict[str, Mutant] = {
     "read confirmed by an earlier beacon": Mutant(
         "R7", "the last beacon before a read confirms it", ((ReadQueue, "take_ready", _accept_equal_stamp),)
+    ),
+    "position before the first batch": Mutant(
+        "R7",
+        "a new primary reports the commit point that it knew as a backup",
+        ((PrimaryRole, "read_position", _report_commit_point_at_once),),
+    ),
+    "read without a departed backup": Mutant(
+        "R7",
+        "reads stop waiting for a backup that seems to have exited before the witness has removed it",
+        ((PrimaryRole, "_confirmed_stamp", _read_without_departed),),
+    ),
+    "takeover invited without a write": Mutant(
+        "R5", "the witness invites a takeover without testing its disk", ((Witness, "_test_disk", lambda *_: []),)
     ),
     "early takeover during a lease": Mutant(
         "R5",

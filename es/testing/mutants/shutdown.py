@@ -43,7 +43,7 @@ def _successor_from_old_acks(self: PrimaryRole, now: ClockReading) -> None:  # n
 
 def _required_without_departed(self: PrimaryRole) -> set[Member]:
     required_members: set[Member] = _required_members(self)
-    return required_members - self._departed_members
+    return required_members - self._departed_members.keys()
 
 
 LEAVING_MUTANTS: dict[str, Mutant] = {

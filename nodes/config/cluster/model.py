@@ -231,6 +231,7 @@ class LoggedSettings(NamedTuple):
     faculties: Mapping[int, str] = {}
     format_level: int = 0
     terms_with_rules: tuple[str, ...] = ()
+    time_zone: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,7 +246,7 @@ class ClusterConfig:
     catalog      a CSV file or spreadsheet of rooms; None means 380 classrooms and 60 labs (requirement A1)
     workers      the size of the request-reply worker pool (requirement A5)
     base_port    the start of the port range for endpoints that are not set explicitly; None uses the standard ports
-    time_zone    the IANA time zone for displayed times; None uses each machine's local zone
+    time_zone    the IANA time zone until the log has one; None uses each machine's local zone
     application  the application that the cluster runs
     parts        auxiliary services of that application
     engine       an external store for the log; if None, the servers replicate it and the witness picks the primary
@@ -344,6 +345,11 @@ class ClusterConfig:
     def current_term(self) -> str:
         """The term for requests that name none: the one that an operator chose, or else `term`."""
         return self.logged.term or self.term
+
+    @property
+    def configured_terms(self) -> tuple[str, ...]:
+        """The terms that are known even before they are opened: the current term, followed by `terms`."""
+        return self.current_term, *(self.terms or ())
 
     def set_logged_settings(self, settings: LoggedSettings) -> None:
         """Replace `logged` in place, because it changes while a cluster runs and every holder must see that."""

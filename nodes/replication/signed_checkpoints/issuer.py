@@ -6,7 +6,7 @@ The server must call `on_committed` for every `Committed` effect, `on_message` f
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from shlex import quote
 from typing import Final
@@ -53,10 +53,18 @@ class CheckpointIssuer:
     """Sign and exchange the checkpoints of one server.
 
     Create this before the server opens a port. Raises LogContradicted if the log does not match the checkpoints that
-    the server signed earlier.
+    the server signed earlier. `explain_difference` is the application's `explain_different_history`.
     """
 
-    def __init__(self, config: ClusterConfig, own_server: ServerConfig, log: EventLog, keys: SigningKeys) -> None:
+    def __init__(
+        self,
+        config: ClusterConfig,
+        own_server: ServerConfig,
+        log: EventLog,
+        keys: SigningKeys,
+        explain_difference: Callable[[], str] = str,
+    ) -> None:
+        self._explain_difference = explain_difference
         self._name = own_server.name
         self._data_directory = own_server.data
         self._log = log
@@ -157,13 +165,15 @@ class CheckpointIssuer:
             self.peer_store.ignored[UNSIGNED] += 1
             return
         self._has_checkpoint_conflict = True
-        raise LogContradicted(self._contradiction_message(problem, "kept by another node"))
+        is_truncated = signed_checkpoint.checkpoint.seq > self._log.head().seq
+        advice = "" if is_truncated else self._explain_difference()
+        raise LogContradicted(self._contradiction_message(problem, "kept by another node", advice))
 
-    def _contradiction_message(self, problem: str, location: str) -> str:
+    def _contradiction_message(self, problem: str, location: str, advice: str = "") -> str:
         return (
             f"the log in {self._data_directory} contradicts this server's checkpoints: "
             f"{problem} (a checkpoint {location}); "
-            f"{rollback_recovery_advice(self._name, self._data_directory)}"
+            f"{advice or rollback_recovery_advice(self._name, self._data_directory)}"
         )
 
     def _is_plausible(self, checkpoint: Checkpoint) -> bool:

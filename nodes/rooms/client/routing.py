@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, NamedTuple, TypeVar
 
 from nodes.config.cluster import ClusterConfig
@@ -67,6 +68,20 @@ def build_reserve(config: ClusterConfig, faculty_id: int, program_id: int, reque
     fields = request._asdict()
     fields["term"] = config.current_term if request.term is None else request.term
     return Reserve(faculty_id=faculty_id, faculty=config.faculty_names()[faculty_id], program_id=program_id, **fields)
+
+
+def build_booking(
+    config: ClusterConfig, program_ids: Mapping[tuple[int, str], int], faculty_id: int, request: ProgramRequest
+) -> Reserve:
+    """Return the message that requests rooms and accepts them in advance, given the `configured_program_ids`."""
+    program_id = program_ids.get((faculty_id, request.program), 0)  # the primary finds the id of any other program
+    reserve = build_reserve(config, faculty_id, program_id, request)
+    return reserve._replace(accept=True, by_name=True, default_term=request.term is None)
+
+
+def build_acceptance(booking: Reserve | Answer) -> Answer:
+    """Return the answer that a booking still needs if its id was already on hold."""
+    return Answer(booking.transaction_id, booking.faculty_id, True, attribution=booking.attribution or Attribution())
 
 
 def configured_program_ids(config: ClusterConfig) -> dict[tuple[int, str], int]:

@@ -1,27 +1,34 @@
-"""Internal: send messages for a caller, with retries.
-
-Some imports are deferred, because they would slow down `aulario request`, which usually needs only its faculty.
-"""
+"""Internal: send messages for a caller, with retries."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
-from itertools import groupby
-from operator import itemgetter
+import os
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import closing, contextmanager, nullcontext, suppress
+from itertools import groupby, islice
+from threading import Lock
 from typing import TYPE_CHECKING, Final, overload
+from weakref import WeakValueDictionary
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
-from nodes.keys.public_keys import KeysError
+from nodes.keys.public_keys import KeysError, allowed_directory
+from nodes.process.loop import read_clock
 from nodes.rooms import principals
 from nodes.rooms.client.account import invoking_user_name
-from nodes.rooms.client.routing import SenderIdentity, address, build_reserve, configured_program_ids, key_for_primary
+from nodes.rooms.client.routing import (
+    SenderIdentity,
+    address,
+    build_acceptance,
+    build_booking,
+    configured_program_ids,
+    key_for_primary,
+)
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.clients.program_client import NOT_LET_IN, AdaptiveTimeout, NoAnswer, ask
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.messages import RegistrarRequest
+from nodes.rooms.wire.messages import RegistrarRequest, ReinstateRequest, ReleaseRequest
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, Res
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
 from nodes.transport.encoding import Encoding
@@ -36,23 +43,47 @@ if TYPE_CHECKING:
 ANSWER_SLACK_US: Final = 2_000_000
 """How much longer a program waits than its faculty's own timeout."""
 
+BATCH_MAX: Final = 100
+"""How many releases or reinstatements are in flight together."""
+
+
+class PeerKeyMissing(KeysError):
+    """This machine lacks the public key of the process to call, so a connection could only time out."""
+
+    code = "PEER_KEY_MISSING"
+
+
+class _ClientPool:
+    """A process's clients of one cluster, by key. They stop when no sender refers to the pool any more."""
+
+    def __init__(self) -> None:
+        self.clients: dict[Principal, DirectClient] = {}
+        self.lock, self._owner_pid = Lock(), os.getpid()
+
+    def __del__(self) -> None:
+        for client in self.clients.values() if os.getpid() == self._owner_pid else ():
+            client.stop()  # `close` would wait, and the garbage collector may run in the client's own thread
+
+
+_pools: Final[WeakValueDictionary[Hashable, _ClientPool]] = WeakValueDictionary()
+
 
 class Sender:
     """Send the messages of one command or action, by default for the account that runs this process.
 
     A timeout gives the status UNKNOWN, and a missing key raises KeysError. `direct` is an open connection under the
-    caller's key. Without `allow_list`, the public keys are read once.
+    caller's key. Other connections are opened on demand, and kept while the process has a sender for the cluster.
     """
 
     def __init__(
-        self,
-        config: ClusterConfig,
-        caller: SenderIdentity | None = None,
-        direct: DirectClient | None = None,
-        allow_list: AllowListWatcher | None = None,
+        self, config: ClusterConfig, caller: SenderIdentity | None = None, direct: DirectClient | None = None
     ) -> None:
-        self.config, self.direct, self._allow_list = config, direct, allow_list
+        self.config, self.direct = config, direct
+        self._allow_list: AllowListWatcher | None = None
         self.caller = caller or SenderIdentity(person=invoking_user_name())
+        # A forked child needs its own pool, because it lacks the clients' threads.
+        endpoints = tuple(server.requests for server in config.servers)
+        self._pool = _pools.setdefault((os.getpid(), endpoints, config.security, config.keys), _ClientPool())
         self._loaded_keys: dict[Principal, CurveSecurity | NoSecurity] = {}
         self.elapsed_us = 0
         """The total time spent waiting for the replies to single messages."""
@@ -76,14 +107,24 @@ class Sender:
     @contextmanager
     def for_list(self, faculty_ids: Iterable[int]) -> Iterator[Sender]:
         """Yield a sender for many requests. It bypasses the faculties if it can, so that the log names the person."""
-        from nodes.rooms.client.direct import DirectClient
+        from nodes.rooms.client.direct import DirectClient  # `aulario request` usually needs only its faculty
 
         keys = (key_for_primary(self.config, self.caller, faculty_id, None) for faculty_id in faculty_ids)
         key = next(filter(None, keys), self.caller.operator)
-        with ExitStack() as stack:
-            with defer_interrupts():  # the client's thread inherits the mask, and so leaves signals to this thread
-                direct = None if key is None else stack.enter_context(closing(DirectClient(self.config, key)))
-            yield Sender(self.config, self.caller._replace(key=key), direct, self._allow_list)
+        security = None if key is None else self.security_for_servers(key)
+        with nullcontext() if key is None else closing(DirectClient(self.config, key, security)) as direct:
+            yield Sender(self.config, self.caller._replace(key=key), direct)
+
+    def connection(self, key: Principal) -> DirectClient:
+        """Return the kept connection for a key, opening it if necessary."""
+        from nodes.rooms.client.direct import DirectClient
+
+        if self.direct is not None:
+            return self.direct
+        with self._pool.lock:
+            if key not in self._pool.clients or self._pool.clients[key].is_closed:
+                self._pool.clients[key] = DirectClient(self.config, key, self.security_for_servers(key))
+            return self._pool.clients[key]
 
     def security(self, role: Principal) -> CurveSecurity | NoSecurity:
         """Load the key that acts in this role."""
@@ -94,6 +135,14 @@ class Sender:
             self._loaded_keys[key] = security_of(self.config, key, self._allow_list)
         return self._loaded_keys[key]
 
+    def security_for_servers(self, role: Principal) -> CurveSecurity | NoSecurity:
+        """Like `security`, but also require the public key of at least one server."""
+        return self._security_for_peers(role, [principals.server(server.name) for server in self.config.servers])
+
+    def security_for_faculty(self, faculty_id: int) -> CurveSecurity | NoSecurity:
+        """Load the key of a faculty's programs, and require the faculty's public key."""
+        return self._security_for_peers(principals.program(faculty_id), [principals.faculty(faculty_id)])
+
     @overload
     def send(self, message: RegistrarRequest, role: Principal) -> RegistrarAnswer: ...
     @overload
@@ -102,38 +151,31 @@ class Sender:
     def send(self, message: Answer, role: Principal) -> Res: ...
     def send(self, message: RegistrarRequest | Reserve | Answer, role: Principal) -> RegistrarAnswer | Proposal:
         """Send a message to the primary, and return its answer."""
-        from nodes.rooms.clients.operator_client import NoReply, ProposalReply, ask_servers
-
         key, message = address(self.config, self.caller, role, message)
-        servers = {server.name: server.requests for server in self.config.servers}
-        within_us = self.config.timing.answer_ms * 1_000
-        with defer_interrupts(), context() as sockets:
-            reply = ask_servers(servers, message, within_us, context=sockets, security=self.security(key))
-        self.elapsed_us += reply.elapsed_us
-        if isinstance(reply, NoReply):
-            return Res(message.transaction_id, UNKNOWN, None, f"no primary answered {key}")
-        return reply.proposal if isinstance(reply, ProposalReply) else reply.answer
+        started_us = read_clock().boot_us
+        [answer] = self._ask_primary(key, [message])
+        self.elapsed_us += read_clock().boot_us - started_us
+        return answer
 
     def send_all(self, messages: Iterable[tuple[RegistrarRequest, Principal]]) -> Iterator[RegistrarAnswer]:
         """Send (message, role) pairs, and yield their answers in order. Stop after UNKNOWN or UNAVAILABLE.
 
         Consecutive releases, and consecutive reinstatements, travel together and must not depend on each other.
         """
-        from nodes.rooms.client.batches import BatchConnection, split_into_batches
-
         addressed = (address(self.config, self.caller, role, message) for message, role in messages)
-        for key, batches in groupby(split_into_batches(addressed), itemgetter(0)):
-            with closing(BatchConnection(self.config, self.security(key))) as connection:
-                for number, (_, batch) in enumerate(batches):
-                    # For a lone message, `send` can report that it certainly did not arrive.
-                    is_batched = number > 0 or len(batch) > 1
-                    answers = connection.send(batch) if is_batched else {}
-                    for message in batch:
-                        answer = answers.get(message.transaction_id) or self.send(message, key)
-                        if isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE):
-                            yield answer._replace(status=UNKNOWN) if is_batched else answer
-                            return
-                        yield answer
+        sent_count = 0
+        for (key, kind), pairs in groupby(addressed, lambda pair: (pair[0], type(pair[1]))):
+            # A correction both frees and takes rooms, so it may depend on the previous one.
+            batch_max = BATCH_MAX if kind in (ReleaseRequest, ReinstateRequest) else 1
+            while batch := [message for _, message in islice(pairs, batch_max)]:
+                sent_count += len(batch)
+                for answer in self._ask_primary(key, batch):
+                    assert not isinstance(answer, Proposal), "only a request for rooms gets a proposal"
+                    if isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE):
+                        # UNAVAILABLE promises that nothing was changed, but another message may have been executed.
+                        yield answer._replace(status=UNKNOWN) if sent_count > 1 else answer
+                        return
+                    yield answer
 
     def submit(self, faculty_id: int, request: ProgramRequest) -> Future[Res]:
         """Request rooms on the open connection, without waiting."""
@@ -157,17 +199,33 @@ class Sender:
         self.was_faculty_unreachable = True
         return direct_result
 
+    def _security_for_peers(self, role: Principal, peers: Sequence[Principal]) -> CurveSecurity | NoSecurity:
+        security = self.security(role)
+        if isinstance(security, CurveSecurity) and not any(map(security.allow_list.newest, peers)):
+            raise PeerKeyMissing(
+                f"no key of {' or '.join(map(str, peers))} is allowed in {self.config.keys}, so the request was not "
+                f"sent; copy the files in keys/allowed of a server's machine to {allowed_directory(self.config.keys)}"
+            )
+        return security
+
+    def _ask_primary(
+        self, key: Principal, messages: Sequence[RegistrarRequest | Reserve | Answer]
+    ) -> list[RegistrarAnswer | Proposal]:
+        answers = self.connection(key).ask(messages, self.config.timing.answer_ms * 1_000)
+        return [
+            answer or Res(message.transaction_id, UNKNOWN, None, f"no primary answered {key}")
+            for message, answer in zip(messages, answers, strict=True)
+        ]
+
     def _request_from_primary(self, faculty_id: int, request: ProgramRequest, key: Principal) -> Res:
-        program_id = configured_program_ids(self.config).get((faculty_id, request.program), 0)
         _, request = address(self.config, self.caller, principals.program(faculty_id), request)
-        reserve = build_reserve(self.config, faculty_id, program_id, request)
-        result = self.send(reserve._replace(accept=True, by_name=True, default_term=request.term is None), key)
-        assert isinstance(result, Res), "the proposal was accepted in advance"
-        return result
+        booking = build_booking(self.config, configured_program_ids(self.config), faculty_id, request)
+        result = self.send(booking, key)
+        return self.send(build_acceptance(booking), key) if isinstance(result, Proposal) else result
 
     def _request_from_faculty(self, faculty_id: int, request: ProgramRequest) -> Res:
         faculty, endpoint = principals.faculty(faculty_id), self.config.faculty(faculty_id).endpoint
-        security = self.security(principals.program(faculty_id))
+        security = self.security_for_faculty(faculty_id)
         limit = AdaptiveTimeout(max_us=self.config.timing.answer_ms * 1_000 + ANSWER_SLACK_US)
         with defer_interrupts(), context() as sockets:
             reply = ask(faculty, endpoint, request, limit, context=sockets, security=security, encoding=Encoding.JSON)

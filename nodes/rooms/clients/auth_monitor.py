@@ -51,19 +51,22 @@ class AuthMonitor:
     """Monitor the successive connections of one client socket to detect a rejected key.
 
     Each connection's descriptor is duplicated, so that it can still be inspected after libzmq has closed its own copy.
+    `previous` is the monitor of the socket that this one replaces, whose rejections still count.
     """
 
-    def __init__(self, events: Socket) -> None:
+    def __init__(self, events: Socket, previous: AuthMonitor | None = None) -> None:
         self._monitor_socket = events
         self._duplicated_fd: int | None = None
         self._monitor_stopped = False
-        self._refusal_count = 0
-        self.was_let_in = False
+        self._refusal_count: int = 0 if previous is None or previous.was_let_in else previous._refusal_count
+        self.was_let_in: bool = False
         """Whether a handshake has succeeded."""
         self.was_there = False
         """Whether a process was listening: a TCP connection was accepted, if only by the remote kernel."""
         self.was_cut_off = False
         """Whether an authenticated connection was lost. The request may have been delivered, but no reply will come."""
+        self.has_disconnected = False
+        """Whether any connection was lost, even before its handshake."""
 
     @property
     def is_refused(self) -> bool:
@@ -83,7 +86,7 @@ class AuthMonitor:
                 self._refusal_count = REFUSALS  # an explicit rejection, after which libzmq does not reconnect
             elif event == zmq.EVENT_DISCONNECTED:
                 self._refusal_count += self._received_welcome()
-                self.was_cut_off = self.was_let_in
+                self.was_cut_off, self.has_disconnected = self.was_let_in, True
                 self._close_fd()
             else:
                 self._monitor_stopped = True

@@ -17,6 +17,7 @@ import zmq
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
+from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import Loop, read_clock
 from nodes.rooms import principals
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ProgramReply, RequestRetryState
@@ -104,6 +105,7 @@ class _ConcurrentRunner:
         self.on_result = on_result
         self._on_outcome = on_outcome
         self._waiting_requests = deque(requests)
+        wait_for_addresses({faculty.endpoint for faculty, _ in self._waiting_requests})
         self._in_flight_max = in_flight_max
         self._in_flight: set[_ProgramCall] = set()
 

@@ -10,6 +10,7 @@ import zmq
 
 from nodes.config.cluster import ClusterConfig, FacultyConfig, ServerConfig
 from nodes.keys.allow_list import AllowList
+from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC
 from nodes.rooms import principals, wire
@@ -73,6 +74,7 @@ def probe_with_unknown_key(
 
     All ports are probed in parallel, and replies are collected for PATIENCE_US. The cluster must use CURVE security.
     """
+    wait_for_addresses([server.requests, faculty.endpoint, config.witness.endpoint])
     client = UnauthenticatedClient(AllowList(config.keys))
     server_principal = principals.server(server.name)
     probes: list[tuple[str, str, Callable[[SocketSecurity], Socket], list[bytes]]] = [

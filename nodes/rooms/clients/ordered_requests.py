@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import FacultyConfig
+from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import Loop
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, RequestToSend
@@ -60,6 +61,7 @@ def ask_in_order(
 
     A request without a definite result is retried before any new one is sent, up to ASKS_MAX tries in total.
     """
+    wait_for_addresses({faculty.endpoint for faculty, _ in wishes})
     queue = SendQueue(wishes, at_once_max, keeps_order)
     pipeline = _OrderedPipeline(wishes, answer_ms * 1_000 + SLACK_US, context, security_of, queue, on_result)
     if stops_on_signals:

@@ -7,9 +7,11 @@ from typing import Final, NamedTuple
 from uuid import uuid4
 
 from nodes.keys.principals import Principal
+from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import read_clock
 from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import not_reached_result
+from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.request_attempt import send_once
 from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
@@ -188,6 +190,8 @@ def ask(
     faculty rejects the key of `security`, or NOT_REACHED if nothing is listening. NOT_REACHED is also returned at the
     timeout if no handshake ever succeeded.
     """
+    with interruptible():
+        wait_for_addresses([endpoint])
     started_us = read_clock().boot_us
     retry_state = RequestRetryState(request, limit, started_us, encoding)
     was_let_in = was_there = False

@@ -21,6 +21,7 @@ import zmq
 from es.errors import EsError
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
+from nodes.process.host_names import wait_for_addresses
 from nodes.process.loop import Loop, drain, read_clock
 from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_heartbeat
 from nodes.rooms import principals, wire
@@ -148,6 +149,7 @@ class SustainedLoad:
         self, config: ClusterConfig, *, programs: int, clients: int, seed: int, window: int = WINDOW, rest_ms: int = 0
     ) -> None:
         ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(clients)))
+        wait_for_addresses([*(each.requests for each in config.servers), *(each.endpoint for each in config.faculties)])
         self._loop = Loop()
         self._context = sockets.context()
         self.journal = ResultJournal()

@@ -360,15 +360,18 @@ class FacultyShell:
                     self._uplink.discard_unsent()
                 case ServerChanged(previous, current, epoch):
                     logger().info("server changed", previous=previous, current=current, epoch=epoch)
+                    if previous is not None:
+                        self.metrics.on_primary_changed(epoch, self.loop.clock().boot_us)
                 case RejectImpersonation(ReplyRoute() as route, reason):
                     self._listener.refuse(route.session, IDENTITY, reason)
                 case SavePrograms(programs):
                     program_registry.save_changes(self._faculty_config.data, programs)
 
     def _record_timing(self, latency: RecordLatency) -> None:
-        leg, duration_us, transaction_id, program_id, ended_us, status, code = latency
+        leg, duration_us, transaction_id, program_id, ended_us, status, code, _ = latency
         self.metrics.observe(leg, duration_us)
         if leg == "program":
+            self.metrics.observe_answer(latency)
             self._recent_latencies.observe(duration_us, ended_us)
         self._latency_samples.append(
             (

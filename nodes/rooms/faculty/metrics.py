@@ -13,8 +13,9 @@ from prometheus_client.registry import Collector
 
 from nodes.process.histogram import FAILOVER_BOUNDS_US, LEG_BOUNDS_US, Histogram
 from nodes.replication.metrics import ignored_messages_metric
+from nodes.rooms.client_metrics import FailoverWaits, interactive_writes_metric
 from nodes.rooms.faculty.core import FacultyCore
-from nodes.rooms.faculty.effects import OUTAGE_PHASES
+from nodes.rooms.faculty.effects import OUTAGE_PHASES, RecordLatency
 from projections.rooms.history.latency import LEGS
 
 
@@ -30,11 +31,25 @@ class FacultyMetrics(Collector):
         self._messaging_pattern = pattern
         self._stage_latencies = {leg: Histogram(LEG_BOUNDS_US) for leg in LEGS}
         self._outage_durations = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in OUTAGE_PHASES}
+        self._interactive_latencies = Histogram(LEG_BOUNDS_US)
+        self._failover_waits = FailoverWaits()
+        self._primary_epoch = self._primary_changed_us = 0
         self.ignored = dict.fromkeys(drop_reasons, 0)
 
     def observe(self, leg: str, duration_us: int) -> None:
         """Record the duration of one stage of a transaction, such as request to proposal, in microseconds."""
         self._stage_latencies[leg].observe(duration_us)
+
+    def observe_answer(self, latency: RecordLatency) -> None:
+        """Record a program's whole wait for a result, which is the stage `program`."""
+        if not latency.is_imported:
+            self._interactive_latencies.observe(latency.duration_us)
+        if latency.ended_us - latency.duration_us < self._primary_changed_us:
+            self._failover_waits.observe(self._primary_epoch, latency.duration_us, latency.ended_us)
+
+    def on_primary_changed(self, epoch: int, now_us: int) -> None:
+        """Attribute the waits of the requests that are pending now to the failover that started `epoch`."""
+        self._primary_epoch, self._primary_changed_us = epoch, now_us
 
     def observe_outage(self, phase: str, duration_us: int) -> None:
         """Record the duration of one phase of a server outage, in microseconds."""
@@ -50,6 +65,8 @@ class FacultyMetrics(Collector):
         for leg, histogram in self._stage_latencies.items():
             seconds.add_metric([leg, self._messaging_pattern], histogram.buckets(), histogram.sum)
         yield seconds
+        yield interactive_writes_metric(self._interactive_latencies)
+        yield from self._failover_waits.collect()
         results = CounterMetricFamily(
             "aulario_results", "Results sent to programs.", labels=["status", "pattern", "faculty"]
         )

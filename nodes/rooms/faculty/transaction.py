@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from es.replication.clock_reading import ClockReading
+from nodes.rooms.client_metrics import is_part_of_import
 from nodes.rooms.faculty.effects import RecordLatency
 from nodes.rooms.wire.schema import Receipt, Res
 from projections.rooms.commands import ACK_TIMEOUT, Answer, Days, Proposal, Reserve
@@ -49,8 +50,9 @@ class Transaction:
         """Return a `RecordLatency` for the stage `leg` of this transaction, lasting from `began_us` until now."""
         reserve = self.reserve
         duration_us = now.boot_us - began_us
+        is_imported = is_part_of_import(reserve.attribution)
         return RecordLatency(
-            leg, duration_us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or ""
+            leg, duration_us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or "", is_imported
         )
 
 

@@ -18,7 +18,7 @@ from prometheus_client.registry import Collector
 from es.replication.replica import Replica
 from nodes.process.histogram import LEG_BOUNDS_US, Histogram
 from nodes.rooms.server.replica_state import rooms_machine_of
-from nodes.rooms.server.write_latencies import build_write_latencies
+from nodes.rooms.server.write_latencies import WriteLatencies
 from nodes.rooms.wire.messages import FAILED
 from nodes.rooms.wire.request_types import REQUEST_TYPES
 from nodes.rooms.wire.schema import NOT_ACTIVE, SERVER_STATUSES
@@ -104,7 +104,7 @@ class ServerMetrics(Collector):
         )
         self.refusals: Counter[str] = Counter(dict.fromkeys(REFUSAL_CODES, 0))
         self.alerts: Counter[str] = Counter(dict.fromkeys(ALERTS, 0))
-        self.write_latencies = build_write_latencies()
+        self.write_latencies = WriteLatencies()
         self.holds_expired = 0
         self.duplicates = 0
         self.name_mismatches = 0

@@ -10,6 +10,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.keys.principals import Principal
 from nodes.rooms import wire
 from nodes.rooms.server.worker_protocol import encode_job, to_tagged_tuple
+from nodes.rooms.server.write_latencies import WriteKind
 from nodes.rooms.wire.schema import RegistrarAnswer
 from nodes.transport.encoding import Encoding, Payload, pack_payloads
 from projections.rooms.commands import Days, Proposal
@@ -82,11 +83,11 @@ class ClientExchange(Generic[S]):
         return messages
 
 
-Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str, Days | None, tuple[str, ...]]
+Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str, Days | None, WriteKind | None]
 """Context submitted with a command and returned by the replica with its answer.
 
 The fields are the exchange, the faculty id, the transaction stage (or administrative operation), the transaction id,
-the days that the reply repeats, and the labels of a write's latency.
+the days that the reply repeats, and the kind of write, for its latency.
 """
 
 

@@ -23,6 +23,7 @@ from nodes.rooms.wire.fields import (
 )
 from nodes.rooms.wire.requirement_fields import (
     ACCOUNTS,
+    ASSIGNMENTS,
     CANCELLED_DAYS,
     CHANGED_DETAILS,
     DATE,
@@ -106,6 +107,7 @@ _AMENDMENT: Final = declare_message(
     Field("nombre", "name", TEXT, None),
     Field("pauta", "series", SERIES, None),
     Field("cuentas", "accounts", ACCOUNTS, None),
+    Field("docencia", "assignments", ASSIGNMENTS, None),
 )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from typing import Any, Final
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from es.name_validation import TEXT_CHARS_MAX
 from nodes.rooms.principals import PERSON_ROLE_KINDS, principal
@@ -27,6 +28,7 @@ from nodes.rooms.wire.fields import (
 )
 from nodes.rooms.wire.messages import DirectoryRequest
 from projections.rooms.directory import events
+from projections.rooms.directory.erasure import ERASED_NAMES_MAX
 from projections.rooms.directory.grants import (
     FEED,
     GRANTS_MAX,
@@ -36,7 +38,7 @@ from projections.rooms.directory.grants import (
     Grant,
     grant_id_of,
 )
-from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, are_within_limits
+from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, TITLES_MAX, are_within_limits
 from projections.rooms.domain.accounts import ACCOUNT_RULE, is_account
 from projections.rooms.domain.limits import Quotas
 
@@ -86,9 +88,20 @@ def _read_meaning(value: Any) -> tuple[str, ...]:
 
 def _check_answers(answers: events.ImportAnswersSaved, _fields: Mapping[str, Any]) -> None:
     if not are_within_limits(answers):
-        raise FieldError("valores", f"must have at most {ANSWERS_BYTES_MAX} bytes, together with columnas")
+        raise FieldError("valores", f"must have at most {ANSWERS_BYTES_MAX} bytes, together with columnas and titulos")
+    if answers.lists_exams and not answers.titles:
+        raise FieldError("examenes", "needs titulos")
 
 
+def _is_time_zone(value: Any) -> bool:
+    try:
+        # Files such as `localtime` and `posix/…` load too, but differ between machines.
+        return type(value) is str and ZoneInfo(value).key[0].isupper()
+    except (ValueError, OSError, ZoneInfoNotFoundError):
+        return False
+
+
+_TIME_ZONE: Final = validated_type("text", "must be the IANA name of a time zone", _is_time_zone)
 _FACULTY_IDS: Final = FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)
 _COLUMNS: Final = validated_type(
     "text", "must be printable text", lambda value: type(value) is str and value.isprintable()
@@ -152,6 +165,7 @@ _CHANGES: Final = (
         Field("facultades", "faculties", _pair_list_type(ID, NAME, "pair", 1, FACULTIES_AT_ONCE_MAX)),
     ),
     declare_message(events.CurrentTermChosen, "semestre", Field("semester", "term", NAME)),
+    declare_message(events.TimeZoneChosen, "zona", Field("zona", "zone", _TIME_ZONE)),
     declare_message(
         events.ImportStarted,
         "importar",
@@ -167,6 +181,8 @@ _CHANGES: Final = (
         Field("facultades", "faculty_ids", _FACULTY_IDS),
         Field("columnas", "columns", _COLUMNS, ""),
         Field("valores", "meanings", _MEANINGS, ()),
+        Field("titulos", "titles", FieldType(list_reader(TEXT.read, "title", 0, TITLES_MAX), list), ()),
+        Field("examenes", "lists_exams", BOOL, False),
         rule=_check_answers,
     ),
     declare_message(
@@ -198,6 +214,12 @@ _CHANGES: Final = (
     declare_message(events.SubjectBound, "vincular", _ACCOUNT, Field("sujeto", "subject_hash", _HASH)),
     declare_message(events.BindingCleared, "desvincular", _ACCOUNT),
     declare_message(events.AllBindingsCleared, "desvincular_todos"),
+    declare_message(
+        events.ErasureOrdered,
+        "borrar",
+        _ACCOUNT,
+        Field("nombres", "names", FieldType(list_reader(NAME.read, "name", 0, ERASED_NAMES_MAX), list), ()),
+    ),
 )
 _SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}
 _SCHEMA_BY_TYPE: Final = {schema.kind: schema for schema in _CHANGES}

@@ -47,7 +47,10 @@ NOT_ACTIVE: Final = "NOT_ACTIVE"
 FAILED: Final = "FAILED"
 """The code of UNAVAILABLE for a request that triggered a bug in the server."""
 
-NOT_RETRIED: Final = (LIMIT_REACHED, FAILED)
+KEY_REVOKED: Final = "KEY_REVOKED"
+"""The code of UNAVAILABLE for a key that the log revokes. INVALID would deny that an earlier attempt had an effect."""
+
+NOT_RETRIED: Final = (LIMIT_REACHED, FAILED, KEY_REVOKED)
 """The codes of UNAVAILABLE for which retrying does not help."""
 
 FORBIDDEN: Final = "FORBIDDEN"

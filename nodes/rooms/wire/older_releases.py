@@ -54,6 +54,8 @@ def type_tag_suffix(request: AnyMessage) -> str:
         return "3"
     if isinstance(request, RulesRequest):
         return "2" if request.published is not None or request.longest_hours or request.days_ahead else ""
+    if isinstance(request, PlacementsRequest) and any(each.assignments is not None for each in request.amendments):
+        return "4"
     if isinstance(request, PlacementsRequest) and any(each.accounts is not None for each in request.amendments):
         return "3"
     return "2" if needs_new_release(request) else ""
@@ -99,7 +101,8 @@ def ignored_fields(request: AnyMessage, reply: AnyMessage) -> Sequence[str]:
     if isinstance(request, ProgramRequest | Reserve) and not isinstance(reply, TermChangeReply):
         if reply.days is None:
             return _ignored_requirements(request.fit or ANY, reply.fit or ANY)
-        return ["accounts"] if (request.fit or ANY).accounts and not (reply.fit or ANY).accounts else []
+        requested, applied = request.fit or ANY, reply.fit or ANY
+        return [name for name in ("accounts", "assignments") if getattr(requested, name) and not getattr(applied, name)]
     if reply.days is not None or not isinstance(request, ReleaseRequest | PlacementsRequest):
         return []
     names = ["since"] if request.since not in ("", WHOLE_TERM) else []

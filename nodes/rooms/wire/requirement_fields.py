@@ -29,9 +29,11 @@ from nodes.rooms.wire.fields import (
     read,
     write,
 )
+from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import (
     ACCOUNTS_MAX,
+    ASSIGNMENTS_MAX,
     DATES_MAX,
     DETAILS_BYTES_MAX,
     DETAILS_MAX,
@@ -47,6 +49,7 @@ from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.requirements import (
     ANY,
     FURTHER_NAMES_MAX,
+    InstructorPeriod,
     NamedTexts,
     Requirements,
     dated_span_text,
@@ -161,6 +164,26 @@ _read_accounts: Final = list_reader(NAME.read, "account", 0, ACCOUNTS_MAX)
 ACCOUNTS: Final = FieldType(
     lambda value: tuple(sorted(set(_read_accounts(value)))), list, f"up to {ACCOUNTS_MAX} texts"
 )
+_ASSIGNMENT: Final = declare_message(
+    InstructorPeriod,
+    None,
+    Field("cuenta", "account", NAME),
+    Field("horario", "hours", HOURS, ()),
+    Field("semanas", "weeks", WEEKS, 0),
+)
+
+
+def _read_assignment(value: Any) -> tuple[Any, ...]:
+    if type(value) is not dict:
+        raise ValueError("must be a map")
+    return tuple(read(_ASSIGNMENT, value, DEPTH_MAX - 2))
+
+
+ASSIGNMENTS: Final = FieldType(
+    list_reader(_read_assignment, "period", 0, ASSIGNMENTS_MAX),
+    lambda assignments: [write(_ASSIGNMENT, InstructorPeriod(*assignment)) for assignment in assignments],
+    "maps",
+)
 
 # --- Requirements: several wire fields that decode to one `Requirements` value, or to None if none is set
 
@@ -180,6 +203,7 @@ _ADDED_FIELDS: Final = (
     Field("inicio", "term_start", DATE, "", "in a term without dates, the day from which you counted weeks"),
     Field("origen", "origin", ORIGIN, (), "the values of the list row that made the request; servers only store them"),
     Field("cuentas", "accounts", ACCOUNTS, (), "the instructors' addresses, in lower case; needs format level 3"),
+    Field("docencia", "assignments", ASSIGNMENTS, (), "[who teaches when](#changes-from-a-date); needs format level 4"),
     Field("desde", "first", DATE, ""),
     Field("hasta", "last", DATE, ""),
     Field("fechas", "dates", DATED_SPANS, ()),

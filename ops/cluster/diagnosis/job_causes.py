@@ -31,12 +31,28 @@ def find_failing_jobs(cluster: Observations) -> Iterator[DetectedCause]:
 
 
 def find_outdated_backup(cluster: Observations) -> Iterator[DetectedCause]:
-    """Warn if a cluster was backed up before, but not recently on any machine."""
+    """Warn if no machine has made a backup recently. A cluster on one machine may be a trial, and need none."""
+    step = Text("schedule_backup", option=cluster.observer["cluster_option"])
     ages = []
     for label, name, job in cluster.jobs():
         if name == "backup" and job["last_success_age_s"] is not None:
             ages.append((job["last_success_age_s"], cluster.machine_of[label]))
-    age_s, machine = min(ages, default=(0, None))
-    if age_s > BACKUP_AGE_MAX_S:
-        step = Text("schedule_backup", option=cluster.observer["cluster_option"])
-        yield DetectedCause(Text("backup_outdated", days=age_s // DAY_S), machine, [step], is_warning=True)
+    if ages:
+        age_s, machine = min(ages)
+        if age_s > BACKUP_AGE_MAX_S:
+            yield DetectedCause(Text("backup_outdated", days=age_s // DAY_S), machine, [step], is_warning=True)
+    # A server that does not answer may be the one with the backups.
+    elif len(cluster.hosts) > 1 and cluster.servers.keys() <= cluster.answering_processes:
+        age_s = cluster.observer.get("restore_age_s")  # a restored log is older than its cluster
+        if age_s is None:
+            age_s = max(server.get("log_age_s") or 0 for server in cluster.servers.values())
+        if age_s > BACKUP_AGE_MAX_S:
+            machine = cluster.machine_of[next(iter(cluster.servers))]
+            yield DetectedCause(Text("backup_missing"), machine, [step], is_warning=True)
+
+
+def find_pending_erasures(cluster: Observations) -> Iterator[DetectedCause]:
+    orders = {order for server in cluster.servers.values() for order in server.get("pending_erasures") or ()}
+    for order in map(str, sorted(orders)):  # an int would get a thousands separator, which the command refuses
+        step = Text("erase", order=order, option=cluster.observer["cluster_option"])
+        yield DetectedCause(Text("erasure_pending", order=order), None, [step], is_warning=True)

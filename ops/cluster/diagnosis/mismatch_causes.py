@@ -10,7 +10,7 @@ from ops.cluster.diagnosis.cause import DetectedCause, Text, abbreviate_list
 from ops.cluster.diagnosis.observations import Observations
 from ops.cluster.session_key import SESSION_KEY_FILE
 from ops.cluster.status_polling import Plain
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL, SETTINGS_LEVEL
 
 ALLOW_LISTS: Final = "allow-lists"
 """Explained like a process, so that a rejected key hides the difference between the allow-lists."""
@@ -29,7 +29,12 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
         for keys in report["allowed_keys"].values():
             creation_times |= keys
 
-    replaced, revoked = set(), set()
+    primary = cluster.servers.get(cluster.primary or "", {})
+    is_log_enforced = (primary.get("format_level") or 0) >= SETTINGS_LEVEL
+    refused_keys = (is_log_enforced and primary.get("revoked_allowed_keys")) or {}
+
+    replaced = set()
+    revoked = {label for label, process in cluster.processes.items() if process["key"] in refused_keys}
     unknown_by_machine: dict[str | None, dict[str, str]] = {}
     for label, process in cluster.processes.items():
         key, kind = process["key"], label.partition("-")[0]
@@ -96,8 +101,17 @@ def _name_processes(labels: Collection[str]) -> str:
 def find_missing_time_zone(cluster: Observations) -> Iterator[DetectedCause]:
     for server in cluster.servers.values():
         if server.get("lacks_time_zone") and "time_zone" not in _pending_settings(server):
-            yield DetectedCause(Text("no_time_zone"), None, [Text("set_time_zone")], is_warning=True)
+            step = Text("set_time_zone", option=cluster.observer["cluster_option"])
+            yield DetectedCause(Text("no_time_zone"), None, [step], is_warning=True)
             return
+
+
+def _logged_settings(cluster: Observations) -> set[str]:
+    """Return the keys of `aulario.toml` that no longer have an effect, because the log has their values."""
+    names: set[str] = set()
+    for server in cluster.servers.values():
+        names.update(name for name, key in (("term", "current_term"), ("time_zone", "time_zone")) if server.get(key))
+    return names
 
 
 def _pending_settings(process: Plain) -> set[str]:
@@ -111,6 +125,7 @@ def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
             settings.remove(SESSION_KEY_FILE)
             copy_key = Text("copy_session_key", file=SESSION_KEY_FILE)
             yield DetectedCause(Text("session_key_differs", machine=machine), machine, [copy_key], is_warning=True)
+        settings = [name for name in settings if name not in _logged_settings(cluster)]
         if not settings:
             continue
         problem = Text("settings_differ", machine=machine, processes=abbreviate_list(labels), names=", ".join(settings))
@@ -123,6 +138,16 @@ def find_different_settings(cluster: Observations) -> Iterator[DetectedCause]:
             step.append(Text(restart, processes=abbreviate_list(labels)))
         blocks = _has_blocked_link(cluster, labels) and any(name in _CONNECTION_SETTINGS for name in settings)
         yield DetectedCause(problem, machine, step, labels if blocks else (), symptom_of=labels, is_warning=not blocks)
+
+
+def find_different_room_lists(cluster: Observations) -> Iterator[DetectedCause]:
+    """Warn if the servers have loaded different `catalog` files. Only the operator knows which one is right."""
+    lists = {label: server["room_list"] for label, server in cluster.servers.items() if server.get("room_list")}
+    if len({room_list["id"] for room_list in lists.values()}) > 1:
+        counts = ", ".join(f"{label}: {room_list['rooms']}" for label, room_list in lists.items())
+        restart = "restart_later" if cluster.must_keep_running(lists) else "apply_in_turn"
+        step = Text(restart, processes=", ".join(lists), option=cluster.observer["cluster_option"])
+        yield DetectedCause(Text("room_lists_differ", counts=counts), None, [Text("copy_rooms"), step], is_warning=True)
 
 
 def find_different_allow_lists(cluster: Observations) -> Iterator[DetectedCause]:
@@ -152,7 +177,8 @@ def _has_blocked_link(cluster: Observations, labels: Collection[str]) -> bool:
 def _find_outliers(cluster: Observations, field: str) -> dict[str, tuple[list[str], list[str]]]:
     """Return, by machine, the processes whose digests in `field` differ from the majority's, and the digests' names.
 
-    Each machine has one vote, however many processes it runs. The observer's files break a tie.
+    Each machine has one vote, however many processes it runs. The primary breaks a tie, or else the first process, so
+    that the advice is the same on every machine.
     """
     reporters: dict[str, dict[str, list[str]]] = {}
     for label, process in cluster.processes.items():
@@ -165,7 +191,7 @@ def _find_outliers(cluster: Observations, field: str) -> dict[str, tuple[list[st
     for name, labels_by_digest in reporters.items():
         votes = {}
         for digest, labels in labels_by_digest.items():
-            votes[digest] = len(cluster.group_by_machine(labels)), digest == cluster.observer[field].get(name, "")
+            votes[digest] = len(cluster.group_by_machine(labels)), cluster.primary in labels
         del labels_by_digest[max(votes, key=votes.__getitem__)]
         minority = [label for labels in labels_by_digest.values() for label in labels]
         for machine, labels in cluster.group_by_machine(minority).items():

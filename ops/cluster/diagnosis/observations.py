@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -13,7 +14,10 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
 from nodes.process.disk_space import disk_status
+from nodes.process.host_names import unresolved_names
 from ops.cluster.status_polling import Plain, connected_processes, process_entries, process_label, should_be_running
+from ops.cluster.status_web import WEB_STARTING
+from ops.config.directory import RESTORED_FROM_FILE
 from ops.config.machines import MACHINE_FILE, WITNESS, list_machines
 
 
@@ -46,8 +50,16 @@ def observe_locally(config: ClusterConfig, directory: Path | None, cluster_optio
         "configuration_digests": server_digests(config) | web_digests(config),
         "key_digests": dict(allow_list.digests),
         "allowed_keys": allow_list.process_keys(),
+        "unresolved_names": unresolved_names(),
+        "restore_age_s": _seconds_since_restore(directory),
     }
     return {"machines": machines, "observer": observer}
+
+
+def _seconds_since_restore(directory: Path | None) -> int | None:
+    if directory is None or not (marker := directory / RESTORED_FROM_FILE).exists():
+        return None
+    return round(time.time() - marker.stat().st_mtime)
 
 
 def _find_unused_faculties(config: ClusterConfig) -> list[str]:
@@ -90,6 +102,8 @@ class Observations:
         self.missing_processes -= self.answering_processes
         self.connected_processes = connected_processes(status)
         self.is_witness_empty = self.witness is not None and bool(self.witness["bootstrap"])
+        self.witness_write_error = self._find_witness_write_error()
+        self.is_witness_blocked = self.is_witness_empty or self.witness_write_error is not None
         self.primary = self._find_primary()
         self.in_sync = self._find_in_sync_servers()
         self.blocking_backups = self._find_backups_blocking_commit()
@@ -126,7 +140,7 @@ class Observations:
     def can_fail_over(self) -> bool:
         """Whether a backup could take over from the primary."""
         backups = (self.in_sync & self.answering_processes) - {self.primary}
-        return not self.is_witness_empty and any(self.reaches_witness(backup) for backup in backups)
+        return not self.is_witness_blocked and any(self.reaches_witness(backup) for backup in backups)
 
     def must_keep_running(self, labels: Iterable[str]) -> bool:
         """Return whether stopping these processes would stop a cluster that still commits."""
@@ -147,6 +161,12 @@ class Observations:
             return True
         # A primary that reaches the witness removes a failed backup within seconds.
         return self.can_commit and label in self.in_sync and self.reaches_witness(str(self.primary))
+
+    def _find_witness_write_error(self) -> str | None:
+        for _label, name, job in self.jobs():
+            if name == "register" and job["failing"]:
+                return str(job["last_error"])
+        return None
 
     def _find_primary(self) -> str | None:
         active = [label for label, server in self.servers.items() if server["active"]]
@@ -170,7 +190,7 @@ class Observations:
         if self.primary is None or self.witness is None:
             return []
         unreachable = self.servers[self.primary]["unreachable"] or {}
-        if WITNESS not in unreachable and not self.is_witness_empty:
+        if WITNESS not in unreachable and not self.is_witness_blocked:
             return []
         backups = []
         for label in sorted(self.in_sync - {self.primary}):
@@ -179,7 +199,8 @@ class Observations:
             is_cut_off = self.primary in (backup["unreachable"] or {})
             is_down = label in unreachable and not backup["alive"]
             has_new_disk = backup["ready"] is False
-            if is_cut_off or is_down or has_new_disk:
+            has_promised = backup["state"] in ("promising", "claiming")
+            if is_cut_off or is_down or has_new_disk or has_promised:
                 backups.append(label)
         return backups
 
@@ -189,7 +210,8 @@ class Observations:
             for name, endpoints in (process.get("unreached") or {}).items():
                 unreachable[f"server-{name}"] = endpoints
             # A web interface with a key is connected to the primary as soon as it receives a heartbeat.
-            if process.get("kind") == "web" and process["key"] and not process["follows"] and self.primary:
+            is_started_web = process.get("kind") == "web" and process["waits_for"] != WEB_STARTING
+            if is_started_web and process["key"] and not process["follows"] and self.primary:
                 unreachable[self.primary] = [self.servers[self.primary][port] for port in ("requests", "heartbeats")]
             for target, endpoints in unreachable.items():
                 if target in self.answering_processes:

@@ -1,4 +1,4 @@
-"""Causes on one machine or between two: used ports, full disks, certificates, missing processes and blocked links."""
+"""Causes on one machine or between two: ports, disks, certificates, names, missing processes and blocked links."""
 
 from __future__ import annotations
 
@@ -63,6 +63,28 @@ def find_certificate_problems(cluster: Observations) -> Iterator[DetectedCause]:
         if certificate["expires_in_s"] < CERTIFICATE_WARNING_S:
             code = "certificate_expired" if certificate["expires_in_s"] < 0 else "certificate_expiring"
             yield DetectedCause(Text(code, process=label, day=day), machine, step, is_warning=True)
+
+
+def find_unresolved_names(cluster: Observations) -> Iterator[DetectedCause]:
+    """Yield a cause for each machine on which a host name does not resolve."""
+    own_machine = cluster.observer["machine"]
+    for machine in dict.fromkeys([*cluster.hosts, own_machine]):
+        labels = cluster.processes_on(machine)
+        reports = [cluster.processes[label] for label in labels]
+        if machine == own_machine:
+            reports.append(cluster.observer)
+        names = [item for report in reports for item in (report.get("unresolved_names") or {}).items()]
+        if not names:
+            continue
+        # A name with a last known address does not explain why its host cannot be reached.
+        unknown_hosts = {name for name, address in names if address is None}
+        targets = {label for label, other in cluster.machine_of.items() if cluster.hosts[other] in unknown_hosts}
+        affected = [link.source for link in cluster.blocked_links if link.source in labels and link.target in targets]
+        if machine == own_machine:
+            affected += targets & cluster.missing_processes
+        problem = Text("name_unresolved", names=abbreviate_list(sorted(name for name, _ in names)))
+        step = [Text("check_name_servers")]
+        yield DetectedCause(problem, machine, step, explained_processes=affected, is_warning=not affected)
 
 
 def find_missing_processes(cluster: Observations) -> Iterator[DetectedCause]:

@@ -14,6 +14,14 @@ SKEW_S_MAX: Final = 5
 """The largest difference between log time and a clock that is not reported. The alert ClockSkew uses the same value."""
 
 
+def find_failing_witness_disk(cluster: Observations) -> Iterator[DetectedCause]:
+    if cluster.witness_write_error is not None:
+        problem = Text("witness_cannot_write", reason=cluster.witness_write_error)
+        yield DetectedCause(
+            problem, cluster.machine_of[WITNESS], [Text("repair_witness_disk")], explained_processes=[WITNESS]
+        )
+
+
 def find_empty_witness(cluster: Observations) -> Iterator[DetectedCause]:
     """Yield why the witness has no register: it waits for servers, or it never will get one."""
     if cluster.witness is None or not cluster.is_witness_empty:

@@ -22,9 +22,12 @@ CAUSE_FINDERS: Final = (
     process_causes.find_full_disks,
     mismatch_causes.find_edited_settings,
     mismatch_causes.find_different_settings,
+    mismatch_causes.find_different_room_lists,
     mismatch_causes.find_different_allow_lists,
+    process_causes.find_unresolved_names,
     process_causes.find_missing_processes,
     process_causes.find_blocked_links,
+    replication_causes.find_failing_witness_disk,
     replication_causes.find_empty_witness,
     replication_causes.find_lost_log,
     replication_causes.find_different_states,
@@ -34,6 +37,7 @@ CAUSE_FINDERS: Final = (
     process_causes.find_certificate_problems,
     job_causes.find_failing_jobs,
     job_causes.find_outdated_backup,
+    job_causes.find_pending_erasures,
     mismatch_causes.find_missing_time_zone,
     mismatch_causes.find_unfinished_upgrade,
 )
@@ -92,6 +96,8 @@ def why_not_ready(status: Mapping[str, Any]) -> str | None:
     if reason := why_cluster_not_ready(dict(status)):
         return reason
     cluster = Observations(status)
+    if cluster.witness_write_error is not None:
+        return "the witness cannot write to its disk"
     if cluster.is_witness_empty:
         return "the witness has no register"
     if cluster.blocking_backups:

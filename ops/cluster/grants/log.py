@@ -56,7 +56,7 @@ class GrantLog:
         return False
 
     def teaches_in_open_term(self, account: str) -> bool:
-        """Return whether an account teaches in a term that is open to everyone. A command reads no bookings."""
+        """Return whether an account teaches in a published term. A command reads no bookings."""
         return False
 
     def wait_for_receipt(self, receipt: Receipt) -> None:

@@ -6,19 +6,29 @@ A change is sent to the primary and also written to a file, so that it applies o
 
 from __future__ import annotations
 
-import os
 import secrets
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.principals import Principal
-from nodes.keys.public_keys import KeysError, allowed_directory, file_name
+from nodes.keys.public_keys import KeysError, is_key_file_allowed
 from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog
-from ops.cluster.grants.model import FEED, FEED_PATH, LINK, AccessGrant, ChangeRejected, NoPrimary, hash_secret, now_us
+from ops.cluster.grants.model import (
+    FEED,
+    FEED_PATH,
+    LINK,
+    TOKEN,
+    AccessGrant,
+    ChangeRejected,
+    NoPrimary,
+    hash_secret,
+    now_us,
+)
 from ops.text.reasons import REVOKED
 from projections.rooms.directory.grants import PERSON, grant_id_of
 from projections.rooms.domain.attribution import OIDC, PROXY, Attribution
@@ -44,7 +54,7 @@ class GrantStore:
 
     def __init__(self, config: ClusterConfig, directory: Path, log: GrantLog) -> None:
         self.log, self.files = log, GrantFiles(directory)
-        self._allow_list_directory = str(allowed_directory(config.keys)) if config.security == CURVE else None
+        self._keys_directory = config.keys if config.security == CURVE else None
         self._pending_secrets_by_link_id: dict[str, str] = {}
         """Session secrets by link id, for a retry after the primary's reply was lost."""
         self._unlogged_cookie_hashes: dict[str, str] = {}
@@ -75,6 +85,18 @@ class GrantStore:
         """Return the logged grants that were created on the machine of this server."""
         return [grant for grant in self.list_valid_grants() if grant.machine == machine]
 
+    def tokens_tied_to_keys(self, owner: Principal, fingerprints: Collection[str]) -> list[AccessGrant]:
+        """Return the tokens that depend on these keys, even if the keys have just left the allow-list."""
+        tokens = []
+        for kind, secret_hash in dict.fromkeys(self.files.list_kinds_and_hashes() + self.log.list_kinds_and_hashes()):
+            grant_id = grant_id_of(secret_hash)
+            if kind == TOKEN and not self.is_revoked(grant_id):
+                with suppress(KeysError):  # a damaged file must not delay a revocation
+                    token = self.log.get(grant_id) or self.files.get(kind, secret_hash)
+                    if token is not None and token.keys.get(owner) in fingerprints:
+                        tokens.append(token)
+        return tokens
+
     def is_revoked(self, grant_id: str) -> bool:
         return self.files.is_revoked(grant_id) or self.log.is_revoked(grant_id)
 
@@ -83,11 +105,9 @@ class GrantStore:
 
     def is_key_allowed(self, owner: Principal, fingerprint: str) -> bool:
         """Return whether a key is on this machine's allow-list, or no key is needed."""
-        if self._allow_list_directory is None or not fingerprint:
+        if self._keys_directory is None or not fingerprint:
             return True
-        return os.path.exists(
-            f"{self._allow_list_directory}/{file_name(owner)}.{fingerprint}.toml"
-        )  # every request gets here
+        return is_key_file_allowed(self._keys_directory, owner, fingerprint)
 
     def _find_current_grant(self, kind: str, secret_hash: str) -> AccessGrant | None:
         grant_id = grant_id_of(secret_hash)

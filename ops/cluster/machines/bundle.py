@@ -24,7 +24,7 @@ from typing import IO, Final
 
 from es.durable_files import attach_path_to_errors
 from nodes.config.web_proxy import WebConfig
-from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
+from ops.errors import INTEGRITY, USAGE, OperationError
 
 FORMAT: Final = 3
 SUFFIX: Final = ".bundle"
@@ -61,16 +61,18 @@ def pack_bundle(contents: Path, path: Path, web: WebConfig | None = None) -> Non
 
 
 def unpack_bundle(path: Path, contents: Path) -> None:
-    """Extract a bundle into `contents`, readable only by this user. Raise CommandExit if it is not an intact bundle."""
+    """Extract a bundle into `contents`, readable only by this user. Raise OperationError unless it is intact."""
     with path.open("rb") as file:
         header = _HEADER.fullmatch(file.readline(_HEADER_BYTES_MAX))
         if header is None:
             remedy = "copy the file that `aulario init`, `restore` or `replace-machine` wrote"
-            raise CommandExit(f"{path} is not a bundle, or its beginning is damaged; {remedy}", INTEGRITY)
+            raise OperationError(f"{path} is not a bundle, or its beginning is damaged; {remedy}", INTEGRITY)
         if int(header[1]) > FORMAT:
-            raise CommandExit(f"{path} was written by a newer version; install that version on this machine", USAGE)
+            raise OperationError(f"{path} was written by a newer version; install that version on this machine", USAGE)
         if _checksum_of_remaining_bytes(file) != header[2].decode():
-            raise CommandExit(f"{path} is damaged or incomplete: its checksum does not match; copy it again", INTEGRITY)
+            raise OperationError(
+                f"{path} is damaged or incomplete: its checksum does not match; copy it again", INTEGRITY
+            )
         with zipfile.ZipFile(file) as archive:
             archive.extractall(contents)
     for member in contents.rglob("*"):

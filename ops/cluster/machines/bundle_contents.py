@@ -20,7 +20,6 @@ from ops.cluster.session_key import SESSION_KEY_FILE
 from ops.config.directory import RESTORED_FROM_FILE, config_path
 from ops.config.machines import MACHINE_FILE, ClusterMachine, list_machines
 from ops.log.program_ids import ProgramIds
-from ops.terminal.wrapping import echo
 
 
 def machine_principals(machine: ClusterMachine, config: ClusterConfig) -> list[Principal]:
@@ -43,8 +42,11 @@ def copy_public_keys(keys: Path, target: Path) -> None:
             shutil.copytree(keys / name, target / name, dirs_exist_ok=True)
 
 
-def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachine, target: Path) -> None:
-    """Copy the configuration, and the files that it names, to the cluster directory `target` of another machine."""
+def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachine, target: Path) -> list[str]:
+    """Copy the configuration, and the files that it names, to the cluster directory `target` of another machine.
+
+    Return a note for each file that the operator must copy.
+    """
     files = [config.catalog]
     if config.engine is not None and machine.servers:
         files += config.engine.credentials, config.engine.ca
@@ -61,13 +63,15 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachin
 
     target.mkdir(mode=0o700, parents=True, exist_ok=True)
     (target / MACHINE_FILE).write_text(f"{machine.name}\n", encoding="utf-8")
+    notes = []
     for path in filter(None, [*files, config_path(directory)]):
         if path.is_relative_to(directory) and ".." not in path.relative_to(directory).parts:
             copy = target / path.relative_to(directory)
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(path, copy)
         else:
-            echo(f"note: {path} is outside {directory}; copy it to machine {machine.name} yourself", err=True)
+            notes.append(f"{path} is outside {directory}; copy it to machine {machine.name} yourself")
+    return notes
 
 
 def add_program_ids(contents: Path, machine: ClusterMachine, program_ids: Mapping[int, ProgramIds]) -> None:
@@ -79,12 +83,13 @@ def add_program_ids(contents: Path, machine: ClusterMachine, program_ids: Mappin
 
 def write_bundles(
     config: ClusterConfig, directory: Path, output: Path, program_ids: Mapping[int, ProgramIds]
-) -> dict[Path, ClusterMachine]:
+) -> tuple[dict[Path, ClusterMachine], list[str]]:
     """Write a bundle with new keys for each machine of the new or restored cluster in `directory`.
 
     If the preferred server has a log there, it goes into that server's bundle, with the web interface's files.
+    Return the bundles, and the notes of `copy_settings`.
     """
-    machines = list_machines(config)
+    machines, notes = list_machines(config), []
     with TemporaryDirectory() as temporary:
         shared_keys = Path(temporary, "keys")
         copy_public_keys(config.keys, shared_keys)
@@ -98,7 +103,7 @@ def write_bundles(
         for path, machine in bundles.items():
             root = contents[machine.name]
             copy_public_keys(shared_keys, root / bundle.KEYS)
-            copy_settings(config, directory, machine, root / bundle.CLUSTER)
+            notes += copy_settings(config, directory, machine, root / bundle.CLUSTER)
             add_program_ids(root, machine, program_ids)
             preferred = config.server(config.preferred)
             if preferred in machine.servers and preferred.data.exists():
@@ -107,11 +112,4 @@ def write_bundles(
                 if (directory / "web").exists():
                     shutil.copytree(directory / "web", root / bundle.CLUSTER / "web")
             bundle.pack_bundle(root, path, config.web)
-    return bundles
-
-
-def print_bundles(bundles: Mapping[Path, ClusterMachine]) -> None:
-    """List bundles, and the commands that use them."""
-    for path, machine in bundles.items():
-        echo(f"{path}: for {machine.host}, which runs {machine.description}")
-    echo(f"next: copy each bundle to its machine, and run `aulario join NAME{bundle.SUFFIX}` there", err=True)
+    return bundles, notes

@@ -17,6 +17,10 @@ import click
 from nodes.config.cluster import PROFILES
 from nodes.rooms.clients.sustained_load import PROGRAM_PATIENCE_US, WINDOW
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
+from ops.commands.terminal.exit_codes import OK
+from ops.commands.terminal.output import output_option, print_json, print_table
+from ops.commands.terminal.streams import report_outcome_if_stdout_fails
+from ops.errors import INTEGRITY, UNREACHABLE, ErrorKind, OperationError
 from ops.lab.consistency_check import ConsistencyReport, check_consistency, drain_load, head_seq
 from ops.lab.drills.environments import DrillEnvironment, OpenLab, direct_link_environment
 from ops.lab.drills.fault_trial import (
@@ -34,9 +38,7 @@ from ops.lab.drills.faults import CutLinks, FaultTarget, KillProcess, PauseProce
 from ops.lab.drills.rolling_restart import rolling_restart
 from ops.lab.drills.tcp_relay_environment import tcp_relay_environment
 from ops.lab.scratch_directory import scratch_directory
-from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
-from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
-from ops.terminal.streams import report_outcome_if_stdout_fails
+from ops.text.output_formats import JSON, TABLE
 
 FACULTIES: Final = 4
 """Two faculties use the async pattern and two use lbb."""
@@ -185,7 +187,7 @@ def restart_all(cycles: int, seed: int | None, output: str, one_round_trip: bool
             print_table(pauses, ("process", "restarts", "median_ms", "max_ms"), title=PAUSES_TITLE)
             print_table([summary], RESTART_COLUMNS, title=f"rolling-restart x {cycles}")
     if exit_code != OK:
-        raise CommandExit(outcome, exit_code)
+        raise OperationError(outcome, ErrorKind(exit_code))
 
 
 def _start_drill(seed: int | None) -> int:
@@ -238,7 +240,7 @@ def _run_drill(
         else:
             print_table([summary], COLUMNS, title=f"{topology.name} x {summary['cycles']}")
     if exit_code != OK:
-        raise CommandExit(outcome, exit_code)
+        raise OperationError(outcome, ErrorKind(exit_code))
 
 
 def _run_cycles(
@@ -256,7 +258,7 @@ def _run_cycles(
                 fault_context = prepare_fault_context_under_load(lab, cluster, rng, loads, STRIKE_AFTER_S)
                 course = inject_faults(fault_context, topology, loads, hold_ms)
                 if not course.behaved_as_expected or course.first_reply_ms is None:
-                    raise CommandExit(
+                    raise OperationError(
                         f"no server took over from server {fault_context.primary}; see {directory}", UNREACHABLE
                     )
                 courses.append(course)

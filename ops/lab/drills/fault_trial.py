@@ -16,10 +16,10 @@ from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.launcher import RunningCluster
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.errors import UNREACHABLE, OperationError
 from ops.lab.consistency_check import highest_epoch, poll_until
 from ops.lab.drills.environments import DrillEnvironment
 from ops.lab.drills.faults import DrillFault, FaultContext, FaultTarget
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 FIRST_RESULTS_WITHIN_S: Final = 20.0
 SEEN_WITHIN_S: Final = 45.0
@@ -108,7 +108,7 @@ class FaultTimeline:
 def prepare_fault_context(lab: DrillEnvironment, cluster: RunningCluster, rng: random.Random) -> FaultContext:
     """Wait until the cluster is ready and return the `FaultContext` for injecting a fault.
 
-    Raise `CommandExit` on timeout.
+    Raise OperationError on timeout.
     """
     servers = await_ready(cluster)["servers"]
     active_server = next(server for server in servers if server["active"])
@@ -126,7 +126,7 @@ def prepare_fault_context_under_load(
     """Run at full load for a random time in the range `delay_s`, and return the context for injecting a fault at once.
 
     On a busy machine, the load itself can push the backup out of the in-sync set, and it could then not take over. That
-    starts a new epoch, so the cluster is left to recover and the attempt is repeated. Raise `CommandExit` if all fail.
+    starts a new epoch, so the cluster is left to recover and the attempt is repeated. Raise OperationError if all fail.
     """
     for _ in range(FULL_LOAD_ATTEMPTS):
         fault_context = prepare_fault_context(lab, cluster, rng)
@@ -136,7 +136,7 @@ def prepare_fault_context_under_load(
             return fault_context
         for load in loads:
             load.skip_pauses(0)
-    raise CommandExit(
+    raise OperationError(
         f"the servers did not stay in sync under load in {FULL_LOAD_ATTEMPTS} attempts; run the drill on a less busy "
         "machine",
         UNREACHABLE,
@@ -144,7 +144,7 @@ def prepare_fault_context_under_load(
 
 
 def await_ready(cluster: RunningCluster) -> dict[str, Any]:
-    """Wait until the cluster is ready and return its status. Raise `CommandExit` on timeout or if a process exits."""
+    """Wait for a ready cluster and return its status. Raise `OperationError` on timeout or if a process exits."""
     ready_status: dict[str, Any] = {}
 
     def why_not_ready() -> str | None:

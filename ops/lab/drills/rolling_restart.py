@@ -17,6 +17,7 @@ from es.testing.checker import RequestSpan
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
 from ops.cluster.launcher import RunningCluster, running_cluster
+from ops.commands.terminal.exit_codes import OK
 from ops.lab.consistency_check import ConsistencyReport, check_consistency, drain_load, head_seq, poll_until
 from ops.lab.drills.environments import DrillEnvironment, direct_link_environment
 from ops.lab.drills.fault_trial import (
@@ -28,7 +29,6 @@ from ops.lab.drills.fault_trial import (
 )
 from ops.lab.drills.faults import FaultContext, FaultTarget
 from ops.lab.scratch_directory import scratch_directory
-from ops.terminal.exit_codes import OK
 
 FACULTIES: Final = 2
 """One faculty uses the async pattern and one uses lbb."""
@@ -58,7 +58,7 @@ def rolling_restart(cycles: int, seed: int, *, one_round_trip: bool = False) -> 
     """Restart a process of each role `cycles` times on a new cluster.
 
     Return the drill's summary and, if a guarantee was violated, the directory in which the cluster is kept. Raise
-    `CommandExit` if the cluster does not become ready again.
+    `OperationError` if the cluster does not become ready again.
     """
     began_s = time.monotonic()
     with (

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from nodes.config.cluster import ClusterConfig
 from ops.lab.report.run_record import AcceptanceResult, LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank_percentile, summarize_durations
-from ops.terminal.output import natural_sort_key
+from ops.text.formatting import natural_sort_key
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
 from projections.rooms.history.latency import LatencyReadModel, RequestLatency
 

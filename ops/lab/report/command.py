@@ -5,26 +5,32 @@ from __future__ import annotations
 import json
 import shutil
 import textwrap
+from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import click
 
+from es.machine import Event
 from ops.cluster.launcher import ignore_interrupts, interrupt_on_signals
+from ops.commands.terminal.exit_codes import OK
+from ops.commands.terminal.options import DIRECTORY
+from ops.commands.terminal.output import output_option, print_json, print_rows, print_table
 from ops.config.directory import config_in_force, is_cluster_directory
+from ops.errors import REFUSED, OperationError
 from ops.lab.report import tables
 from ops.lab.report.aggregation import build_report_data
 from ops.lab.report.latency_reader import longest_log_directory, read_request_latencies
 from ops.lab.report.output_files import PAGE, write_report_files
-from ops.lab.report.room_counts import count_rooms_by_state
 from ops.lab.report.run_record import CLUSTER, RUN_FILE, InvalidRunFile, RunRecord, read_run, read_saved_replies
 from ops.lab.report.terminal_table3 import format_latency_table
 from ops.lab.report.translations import LANGUAGES, load_report_translations
+from ops.log.reader import committed_batches, open_log_readonly
 from ops.log.subprocess_reader import call_in_child_process
-from ops.terminal.exit_codes import OK, REFUSED, CommandExit
-from ops.terminal.options import DIRECTORY
-from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
+from ops.text.output_formats import CSV, JSON, TABLE
+from projections.rooms.machine import NAME
+from projections.rooms.state.write_model import WriteModel
 
 REPEAT = 3
 REPEAT_MAX = 1_000
@@ -102,9 +108,9 @@ def _run_workloads(directory: Path, *, repeat: int, mirrored: bool, only_table3:
     from ops.lab.report.runner import RunOptions, run_measurement_plan
 
     if any((directory / name).exists() for name in (RUN_FILE, CLUSTER, PAGE)):
-        raise CommandExit(f"{directory} already contains a run: choose another directory", REFUSED)
+        raise OperationError(f"{directory} already contains a run: choose another directory", REFUSED)
     if is_cluster_directory(directory):
-        raise CommandExit(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
+        raise OperationError(f"{directory} already contains a cluster: give --run a new directory", REFUSED)
     directory.mkdir(parents=True, exist_ok=True)
     interrupt_on_signals()
     plan = RunOptions(
@@ -156,3 +162,25 @@ def _print_report(data: dict[str, Any], language: str, output: str, only_table3:
 def _print_table(table: tables.ReportTable, title: str) -> None:
     if table.rows:
         print_table([dict(zip(table.columns, row, strict=True)) for row in table.rows], table.columns, title=title)
+
+
+TERMS_SHOWN: Final = 8
+
+
+def count_rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[dict[str, Any]]:
+    """Return the room counts by state of some terms, at the end of a server's log. May raise `LogError`.
+
+    `names` maps the terms to their display names. If it is None, the newest `TERMS_SHOWN` terms are used.
+    """
+    inventory = WriteModel()
+    with open_log_readonly(data) as log:
+        for batch in committed_batches(log):
+            for entry in batch.entries:
+                if entry.application == NAME:
+                    inventory.apply_event(Event(*entry[2:]), batch.first_seq + entry.offset, batch.ts_us)
+    titles = {name: name for name in list(inventory.terms)[-TERMS_SHOWN:]} if names is None else names
+    return [
+        {"term": term.name, "name": name, "classrooms": term.classrooms()._asdict(), "labs": term.labs()._asdict()}
+        for wanted_term, name in titles.items()
+        if (term := inventory.terms.get(wanted_term)) is not None
+    ]

@@ -43,7 +43,7 @@ def read_request_latencies(config: ClusterConfig, keep_in: Path, replies: Sequen
 def longest_log_directory(config: ClusterConfig) -> Path:
     """Return the data directory of the local server with the longest committed log.
 
-    Raise `CommandExit` if no server is on this machine, or `LogError` if a log cannot be read.
+    Raise `OperationError` if no server is on this machine, or `LogError` if a log cannot be read.
     """
     return choose_longest_log(config, local_log_directories(config)).data_dir
 

@@ -17,7 +17,7 @@ from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.cluster.launcher import RunningCluster
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
+from ops.errors import UNREACHABLE, OperationError
 from projections.rooms.history.latency import FinalReply
 
 HEALED_WITHIN_S: Final = 30.0
@@ -82,10 +82,10 @@ class LoadDriver:
         ]
 
     def primary_status(self) -> dict[str, Any]:
-        """Return the status of the primary, or raise `CommandExit` if there is none."""
+        """Return the status of the primary, or raise `OperationError` if there is none."""
         active_servers = [server for server in fetch_cluster_status(self.config)["servers"] if server["active"]]
         if not active_servers:
-            raise CommandExit("the cluster has no primary server", UNREACHABLE)
+            raise OperationError("the cluster has no primary server", UNREACHABLE)
         return dict(active_servers[0])
 
     def await_failover_ready(self) -> dict[str, Any]:
@@ -98,7 +98,7 @@ class LoadDriver:
         os.kill(server["pid"], number)
 
     def restart_killed_server(self, killed: str) -> None:
-        """Restart a killed server and wait until the cluster is in sync. Raise `CommandExit` on failure."""
+        """Restart a killed server and wait until the cluster is in sync. Raise `OperationError` on failure."""
         self.cluster.supervisor.restart_killed(f"server-{killed}")
         self._await_ready()
 

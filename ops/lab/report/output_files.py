@@ -13,7 +13,7 @@ from ops.config.directory import write_file_atomically
 from ops.lab.report import tables
 from ops.lab.report.html_page import render_report_page
 from ops.lab.report.translations import load_report_translations
-from ops.terminal.output import write_csv
+from ops.text.output_formats import write_csv
 from projections.rooms.history.latency import COLUMNS, LatencyReadModel
 
 PAGE, FIGURES = "report.html", "report.json"

@@ -47,7 +47,7 @@ class RunOptions(NamedTuple):
 def run_measurement_plan(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
     """Execute `plan` on a new cluster under `directory` and save the results there.
 
-    May raise `CommandExit` or `OSError`.
+    May raise `OperationError` or `OSError`.
     """
     started_at, began_s = datetime.now(UTC), time.monotonic()
     config = prepare_cluster(

@@ -10,14 +10,15 @@ import click
 
 from nodes.config.cluster import BOTH
 from ops.cluster.launcher import running_cluster
+from ops.commands.terminal.output import print_json
+from ops.commands.terminal.wrapping import echo
 from ops.config.directory import prepare_cluster
+from ops.errors import REFUSED, OperationError
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scenarios.cases import SCENARIOS
 from ops.lab.scenarios.timeline import ScenarioStep, Timeline, load_demo_translations
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.output import JSON, print_json
-from ops.terminal.wrapping import echo
+from ops.text.output_formats import JSON
 
 
 class _Narrator:
@@ -45,7 +46,7 @@ class _Narrator:
 
 
 def run_scenario(name: str, directory: Path, language: str, output: str) -> None:
-    """Run a scenario in a new cluster directory. Raise `CommandExit` if the expected thing did not happen."""
+    """Run a scenario in a new cluster directory. Raise `OperationError` if the expected thing did not happen."""
     texts = load_demo_translations(language)
     narrator = _Narrator(texts, is_printing=output != JSON)
     base_port = find_free_base_port()
@@ -66,4 +67,4 @@ def run_scenario(name: str, directory: Path, language: str, output: str) -> None
     if output == JSON:
         print_json({"scenario": name, "passed": outcome.passed, "observed": observation, "steps": narrator.lines})
     if not outcome.passed:
-        raise CommandExit(f"scenario {name} did not end as expected", REFUSED)
+        raise OperationError(f"scenario {name} did not end as expected", REFUSED)

@@ -10,6 +10,9 @@ import click
 
 from es.testing.fault_profile import RATES
 from ops.cluster.launcher import interrupt_on_signals
+from ops.commands.terminal.exit_codes import OK
+from ops.commands.terminal.output import output_option
+from ops.errors import REFUSED
 from ops.lab.sim import report
 from ops.lab.sim.mutant_search import search_for_mutants
 from ops.lab.sim.mutants import MUTANTS
@@ -25,8 +28,7 @@ from ops.lab.sim.suite import (
     run_directed_schedules,
     run_schedules_in_parallel,
 )
-from ops.terminal.exit_codes import OK, REFUSED
-from ops.terminal.output import JSON, TABLE, output_option
+from ops.text.output_formats import JSON, TABLE
 
 SEEDS: Final = 100
 

@@ -258,9 +258,11 @@ class DirectoryLoad(RoomsLoad):
                 transaction_id = f"web-{next(self._request_ids)}"
                 request = Reserve(transaction_id, ADDED_FACULTY, "", 0, "course 0", self.terms[-1], 1, 0, accept=True)
                 yield request._replace(by_name=True, attribution=Attribution(ACCOUNT, OIDC, role=role))
+        yield ChangeDirectory(f"web-{next(self._request_ids)}", events.ErasureOrdered(ACCOUNT, ()), REGISTRAR)
 
     def _generate_undo_commands(self, name: int) -> Script:
         """Book a room that is too small, release it for some weeks, reinstate fewer, and take the booking back."""
+        yield ChangeDirectory(f"web-{next(self._request_ids)}", events.TimeZoneChosen("America/Bogota"), REGISTRAR)
         yield OpenTerm("open", DATED_TERM, (SMALL_ROOM,), REGISTRAR)
         yield SetTermDates("dates", DATED_TERM, REGISTRAR, str(MONDAY), str(MONDAY + timedelta(weeks=8)))
         transaction_id, person = f"web-{next(self._request_ids)}", Attribution("registrar", COMMAND)

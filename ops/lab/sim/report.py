@@ -8,13 +8,14 @@ from typing import Any
 import click
 
 from es.testing.directed_schedules import DIRECTED
+from ops.commands.terminal.output import print_table
 from ops.lab import check_results
 from ops.lab.check_results import RunSeriesSummary
 from ops.lab.sim.code_version import code_revision
 from ops.lab.sim.mutant_search import MutantResult
 from ops.lab.sim.shrink import ShrinkResult
 from ops.lab.sim.suite import LOADS, ScheduleFailure, SuiteTotals
-from ops.terminal.output import JSON, print_table
+from ops.text.output_formats import JSON
 
 NAME = "sim"
 COUNTS_SHOWN = ("register changes", "opening -> leading", "answers", "lost", "duplicated", "cut off", "fsync stall")

@@ -12,10 +12,10 @@ from nodes.rooms.clients.interrupts import defer_interrupts
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest, ReleaseRequest, Res
+from ops.errors import UNREACHABLE, OperationError
 from ops.lab.report.load_driver import LoadDriver
 from ops.lab.tour.term import RULES, InventedSection, InventedTerm
-from ops.services.room_requests import build_room_request
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
+from ops.services.bookings.room_requests import build_room_request
 from projections.rooms.commands import ACCEPTED, DENIED, Reserve
 from projections.rooms.domain.attribution import PROXY, Attribution
 
@@ -31,7 +31,7 @@ class TourClient:
         self._sender = Sender(driver.config)
 
     def populate_term(self, term: InventedTerm) -> int:
-        """Open the term and fill it. Return the number of the closure's event. Raise `CommandExit` on failure."""
+        """Open the term and fill it. Return the number of the closure's event. Raise `OperationError` on failure."""
         self._send_term_change(term.build_term_dates_request())
         self._request_sections(term.sections, expected_status=ACCEPTED)
         self._request_sections([term.section_to_be_denied()], expected_status=DENIED)
@@ -76,6 +76,6 @@ class TourClient:
         return reply.receipt.seq
 
 
-def _term_loading_error(reason: str) -> CommandExit:
+def _term_loading_error(reason: str) -> OperationError:
     remedy = "on a slow machine, set AULARIO_TIMING_PROFILE=slow"
-    return CommandExit(f"could not fill the invented term: {reason}; {remedy}", UNREACHABLE)
+    return OperationError(f"could not fill the invented term: {reason}; {remedy}", UNREACHABLE)

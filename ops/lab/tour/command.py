@@ -17,13 +17,17 @@ import click
 from nodes.config.cluster import BOTH
 from nodes.config.file import ENVIRONMENT_PREFIX
 from nodes.config.today import NOW_VARIABLE
-from nodes.rooms.catalog_file import format_catalog_csv
 from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
-from ops.cluster.listen_address import IpAddress, listen_option
-from ops.cluster.prometheus.command import PROGRAM as PROMETHEUS
+from ops.cluster.listen_address import IpAddress
 from ops.cluster.status_polling import fetch_cluster_status, why_cluster_not_ready
+from ops.commands.cluster.listen_option import listen_option
+from ops.commands.cluster.prometheus import PROGRAM as PROMETHEUS
+from ops.commands.terminal.options import DIRECTORY
+from ops.commands.web.command import create_requester_link
+from ops.config.catalog_file import format_catalog_csv
 from ops.config.directory import prepare_cluster, tour_list_path
 from ops.config.machine_zone import machine_uses_utc
+from ops.config.time_zone import set_display_zone, today
 from ops.lab.report.load_driver import open_load_driver
 from ops.lab.scratch_directory import find_free_base_port, new_cluster_directory
 from ops.lab.tour.client import TourClient
@@ -33,9 +37,6 @@ from ops.lab.tour.welcome import print_welcome
 from ops.launch.console import print_event
 from ops.launch.event_monitor import EventMonitor
 from ops.launch.up import start_metrics_gateway, start_prometheus, start_web, supervise
-from ops.terminal.options import DIRECTORY
-from ops.terminal.time_zone import set_display_zone, today
-from ops.web.command import create_requester_link
 
 REQUEST_EVERY_S: Final = 2.0
 FIRST_KILL_AFTER_S: Final = 20.0

@@ -10,8 +10,8 @@ from datetime import date, timedelta
 from importlib import resources
 from typing import Any, Final, NamedTuple
 
-from nodes.imports.requests import read_requests
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest
+from ops.lists.requests import read_requests
 from projections.rooms.commands import Amendment, Change
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times

@@ -10,10 +10,10 @@ from typing import Any, Final
 
 import click
 
-from ops.cluster.prometheus.command import GRAFANA_URL
+from ops.commands.cluster.prometheus import GRAFANA_URL
+from ops.commands.terminal.wrapping import echo, terminal_width
 from ops.lab.tour.term import CLOSED_ROOM, CURRENT_WEEK, WEEKS, InventedTerm
 from ops.launch.console import INDENT, print_grafana_command, wrap_command
-from ops.terminal.wrapping import echo, terminal_width
 
 DASHBOARD_URL: Final = f"{GRAFANA_URL}/d/aulario-cluster?from=now-5m&to=now"
 """The dashboard's default range would squeeze the tour's first minutes against its right edge."""

@@ -11,16 +11,17 @@ from datetime import UTC, date, datetime, time, timedelta
 from functools import cache
 from typing import Any, Final
 
-from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes, vInt, vRecur, vText
+from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes, vDuration, vInt, vRecur, vText
 from icalendar.parser import Contentline
 
+from ops.config.time_zone import local_interval
 from ops.services.calendars.calendar_events import CalendarEvent, build_dated_events, build_weekly_events
 from ops.services.calendars.calendar_sections import TermSections
-from ops.terminal.output import printable_text
-from ops.terminal.time_zone import local_interval
+from ops.text.formatting import printable_text
 from projections.rooms.domain.meeting_times import DAYS
 
 _DAY: Final = timedelta(days=1)
+_REFRESH_HOURS: Final = 1
 _LINE_BYTES_MAX: Final = 75
 _PLAIN_UID: Final = re.compile(rf"[A-Za-z0-9-]{{1,{_LINE_BYTES_MAX - len('UID:')}}}")
 _END: Final = b"END:VCALENDAR\r\n"
@@ -64,6 +65,9 @@ def _render_icalendar(events: Iterable[bytes], name: str | None = None) -> bytes
     calendar.add("prodid", "-//Aulario//Aulario//EN")
     if name is not None:
         calendar.add("x-wr-calname", vText(printable_text(name)))
+        # Applications that follow RFC 7986 read the first property, and Outlook the second.
+        calendar.add("refresh-interval", vDuration(timedelta(hours=_REFRESH_HOURS)), parameters={"VALUE": "DURATION"})
+        calendar.add("x-published-ttl", f"PT{_REFRESH_HOURS}H")
     if not content:
         calendar.add_component(
             _utc_timezone_component()

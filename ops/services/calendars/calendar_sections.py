@@ -8,16 +8,19 @@ from typing import Final, NamedTuple
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
-from projections.rooms.queries.personal_bookings import personal_bookings
+from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
 from projections.rooms.queries.timetable import program_names
 
 ROOM: Final = "room"
 BUILDING: Final = "building"
 PROGRAM: Final = "program"
+
+_NO_ROOM: Final = "Sin aula / No room"
+"""The location of a person's meeting that has no room. A calendar application does not state its user's language."""
 
 
 class ChangeStamp(NamedTuple):
@@ -45,7 +48,7 @@ class SectionVersion(NamedTuple):
 
 
 class CalendarSection(NamedTuple):
-    """A confirmed request and its earlier versions.
+    """A confirmed request and its earlier versions, or a person's class that was denied a room.
 
     id           the transaction id and the request number, since a later term may reuse a transaction id
     versions     the request as confirmed, after each correction, and after its release
@@ -115,7 +118,7 @@ def select_feed_sections(history: RequestHistory, kind: str, name: str) -> tuple
 
 
 def _select_personal_sections(history: RequestHistory, account: str) -> tuple[TermSections, ...]:
-    bookings = list(filter(_has_meetings, personal_bookings(history, account)))
+    bookings = scheduled_among(history, personal_bookings(history, account))
     terms = []
     for term in terms_shown_in_feeds(history):
         sections = tuple(_build_calendar_section(booking) for booking in bookings if booking.term.name == term)
@@ -169,7 +172,7 @@ def _build_calendar_section(booking: Booking) -> CalendarSection:
             term_stamp = ChangeStamp(sequence, step.ts_us)
         else:
             versions.append(_build_section_version(step.after, ChangeStamp(sequence, step.ts_us)))
-    if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.dropped_times):
+    if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.at(closed_seq).dropped_times):
         stamp = ChangeStamp(len(steps), booking.history.ts_us(closed_seq))
         versions.append(versions[-1]._replace(meetings=versions[-1].meetings - dropped_times, stamp=stamp))
     return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp)
@@ -181,9 +184,12 @@ def _build_section_version(booking: Booking, change_stamp: ChangeStamp) -> Secti
     for placement in booking.placements:
         room = booking.term.catalog.rooms[placement.room]
         placements += [(part, placement.times) for part in room.parts or (room.id,)]
+    meetings = Times.of(booking.hours) - booking.to_state().released
+    if isinstance(booking, PersonalBooking) and (unplaced := meetings - union(times for _, times in placements)):
+        placements.append((_NO_ROOM, unplaced))
     return SectionVersion(
         hours=booking.hours,
-        meetings=Times.of(booking.hours) - booking.to_state().released,
+        meetings=meetings,
         is_all_week=not requirements.hours,
         placements=tuple(placements),
         summary=names if requirements.title in names else f"{names}: {requirements.title}",

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence, Set
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import Final
 from uuid import uuid4
 
-from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.config.cluster import CURVE
 from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.client.request_lists import request_list
@@ -23,12 +23,12 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import NOT_RETRIED, DirectoryRequest, Receipt, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
+from ops.errors import REFUSED, UNREACHABLE, OperationError
+from ops.services.bookings.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
 from ops.services.imports.continuation import import_digest
+from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.server_requests import is_unanswered, refusal_error
-from ops.services.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
-from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
-from ops.terminal.options import ClusterOptions
 from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
@@ -49,30 +49,6 @@ SILENT_MAX: Final = 8
 """Stop sending after this many consecutive requests without a definite result."""
 
 
-class ImportTarget(NamedTuple):
-    """The cluster and academic term to which imported requests are sent, and their `since` if they have no preview."""
-
-    config: ClusterConfig
-    cluster: ClusterOptions
-    requested_term: str | None
-    since: str = ""
-    sender: Sender | None = None
-
-    @property
-    def term(self) -> str:
-        """The requested term, or else the current one."""
-        return self.config.current_term if self.requested_term is None else self.requested_term
-
-
-class ImportRefused(CommandExit):
-    """The primary accepts nothing more of an import: a later one superseded it, or its sender lost access."""
-
-    def __init__(self, response: Res) -> None:
-        self.response = response
-        reason = "a later import or an undo has stopped this import; check the term before sending this list again"
-        super().__init__(reason if response.code == SUPERSEDED else response.reason or response.status, REFUSED)
-
-
 def describe_result(result: Result | Res) -> str:
     """Describe a result: its rooms if it was accepted, otherwise its status and reason."""
     if result.status == ACCEPTED:
@@ -88,30 +64,27 @@ def current_rooms(result: Result | Res) -> Sequence[str]:
 class BulkSubmission:
     """Submit the requests of an import in the steps of its preview, and collect their results.
 
-    Without a preview, the requests are sent in file order. A result that differs from the preview is added to
-    `mismatches`; with `pauses_on_mismatch`, submission then pauses until `send` is called again. `operator` is the
-    identity that moves, amends and releases; without one, each faculty amends and releases its own requests.
+    Without a preview, the requests are sent in file order, and apply from `since`. A result that differs from the
+    preview is added to `mismatches`; with `pauses_on_mismatch`, submission then pauses until `send` is called again.
+    `operator` moves, amends and releases; without one, each faculty amends and releases its own requests.
     """
 
     def __init__(
         self,
         requests: Sequence[ImportedRequest],
-        target: ImportTarget,
+        term: str,
+        sender: Sender,
         preview: ListPreview | None,
         *,
+        since: str = "",
         pauses_on_mismatch: bool = True,
         operator: Principal | None = None,
         progress: Callable[[int], None] = lambda _done: None,
         answers: ImportAnswersSaved | None = None,
     ) -> None:
         self.unsaved_answers = answers
-        self._import_target, self.pauses_on_mismatch, self._operator_principal, self._on_progress = (
-            target,
-            pauses_on_mismatch,
-            operator,
-            progress,
-        )
-        self._sender, self._listed_requests = target.sender or Sender(target.config), requests
+        self.pauses_on_mismatch, self._operator_principal, self._on_progress = pauses_on_mismatch, operator, progress
+        self._term, self._sender, self._listed_requests = term, sender, requests
         self.import_id = ""
         """The id that the import's events share. It is empty until `start` has logged it."""
         self._attribution: Attribution | None = None
@@ -138,7 +111,7 @@ class BulkSubmission:
         self._request_batches: Sequence[Sequence[ImportedRequest]]
         self.adopt_preview(preview or ListPreview((), ImportOptions(), ()))
         if preview is None:
-            self._effective_date = target.since
+            self._effective_date = since
             self._requests, self._request_batches = (
                 {request.transaction_id: request for request in requests},
                 [requests],
@@ -222,14 +195,14 @@ class BulkSubmission:
         changes nothing, or if that needs an activation or a key. Raise like `send`.
         """
         faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
-        if self.import_id or not faculty_ids or not self._import_target.config.logged.is_active:
+        if self.import_id or not faculty_ids or not self._sender.config.logged.is_active:
             return 0
         self._require_keys()
         role = self._role_for_import_start(faculty_ids)
         if role is None:
             return 0
         digest = import_digest(self._listed_requests, self.preview.options)
-        start = ImportStarted(str(uuid4()), self._import_target.term, tuple(sorted(faculty_ids)), digest)
+        start = ImportStarted(str(uuid4()), self._term, tuple(sorted(faculty_ids)), digest)
         if earlier_id := self.preview.continuable.get(digest):
             with suppress(ImportRefused):  # another import may have superseded it since the preview
                 return self._log_start(start._replace(import_id=earlier_id), role)
@@ -261,7 +234,7 @@ class BulkSubmission:
 
     def _role_for_import_start(self, faculty_ids: Set[int]) -> Principal | None:
         """Return the role in which to start the import, or None if only programs' keys are on this machine."""
-        config = self._import_target.config
+        config = self._sender.config
         if self._sender.caller.key is not None or config.security != CURVE:
             return self._operator_principal or self._sender.caller.key
         faculty = principals.faculty(min(faculty_ids)) if len(faculty_ids) == 1 else None
@@ -272,7 +245,7 @@ class BulkSubmission:
     def send(self, *, stops_on_signals: bool = True) -> None:
         """Change and move allocations as previewed, and submit the remaining requests.
 
-        Raise CommandExit if a faculty or the servers are unreachable or a release fails, or KeysError.
+        Raise OperationError if a faculty or the servers are unreachable or a release fails, or KeysError.
         """
         self._unanswered_count, self.is_halted, self.move_refusal = 0, False, None
         self.mismatches.clear()
@@ -313,11 +286,11 @@ class BulkSubmission:
         return self._operator_principal or principals.faculty(faculty_id)
 
     def _ask_primary(self, request: RegistrarRequest, principal: Principal) -> RegistrarAnswer:
-        """Send a command to the servers and return the reply. Raise CommandExit if there is none, or KeysError."""
+        """Send a command to the servers and return the reply. Raise OperationError if there is none, or KeysError."""
         answer = self._sender.send(request._replace(attribution=self._attribution), principal)
         _require_accepted_import(answer)
         if is_unanswered(answer):
-            raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
+            raise ImportInterrupted(f"no primary answered {principal}", UNREACHABLE)
         if "since" in ignored_fields(request, answer):
             self.ignored_notes[request.transaction_id] = PAST_CHANGED
         self._change_receipts.append(answer.receipt)
@@ -331,7 +304,7 @@ class BulkSubmission:
                 principal = self._principal_for_faculty(faculty_id)
                 command = CorrectPlacements(
                     str(uuid4()),
-                    self._import_target.term,
+                    self._term,
                     str(principal),
                     ROW_MISSING,
                     dismisses=((faculty_id, transaction_id),),
@@ -351,7 +324,7 @@ class BulkSubmission:
             batch, changes = corrections[0].amendments, corrections[0].changes
             principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
             command = corrections[0]._replace(
-                term=self._import_target.term,
+                term=self._term,
                 actor=str(principal),
                 reason=ROW_CHANGED,
                 since=self._first_day,
@@ -403,7 +376,7 @@ class BulkSubmission:
             self.move_refusal = answer.reason or answer.status
             return False
         if not isinstance(answer, Res) or answer.code != RELEASED:
-            raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
+            raise OperationError(f"could not release {transaction_id}: {answer}", REFUSED)
         return True
 
     @property
@@ -421,7 +394,7 @@ class BulkSubmission:
         changes = tuple(move.change for move in self._moves)
         correction = CorrectPlacements(
             self._moves_transaction_id,
-            self._import_target.term,
+            self._term,
             str(self._require_operator),
             MOVED_FOR_LIST,
             changes=changes,
@@ -453,7 +426,7 @@ class BulkSubmission:
             request.program,
             request.classrooms,
             request.labs,
-            self._import_target.term,
+            self._term,
             request.transaction_id,
             fit=requirements_to_send(request.fit, self._effective_date),
             planned=self._planned_rooms.get(request.transaction_id),
@@ -463,12 +436,11 @@ class BulkSubmission:
         )
 
     def _record_result(self, faculty_id: int, response: Res) -> bool:
-        """Record a result and return whether to continue submitting. Raise CommandExit."""
+        """Record a result and return whether to continue submitting. Raise OperationError."""
         if response.code == NOT_REACHED:
-            start_command = f"aulario faculty {faculty_id} {self._import_target.cluster.cluster_flag}"
-            raise CommandExit(f"{response.reason}. To start the faculty, run: {start_command}", UNREACHABLE)
+            raise FacultyUnreachable(f"{response.reason}", faculty_id)
         if response.code == NOT_LET_IN:
-            raise CommandExit(f"{response.reason}", UNREACHABLE)
+            raise OperationError(f"{response.reason}", UNREACHABLE)
         _require_accepted_import(response)
         self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
         self.results[response.transaction_id] = response
@@ -503,8 +475,12 @@ def _assign_transaction_ids(corrections: Iterable[CorrectPlacements]) -> deque[C
 
 
 def _require_accepted_import(answer: RegistrarAnswer) -> None:
-    if isinstance(answer, Res) and answer.code in (SUPERSEDED, INVALID_GRANT):
-        raise ImportRefused(answer)
+    """Raise ImportRefused if the primary accepts nothing more: the import is superseded, or its sender lost access."""
+    if isinstance(answer, Res) and answer.code == SUPERSEDED:
+        reason = "a later import or an undo has stopped this import; check the term before sending this list again"
+        raise ImportRefused(reason, SUPERSEDED)
+    if isinstance(answer, Res) and answer.code == INVALID_GRANT:
+        raise ImportRefused(answer.reason or answer.status, INVALID_GRANT)
 
 
 def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, ...]:

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+import gc
 import time
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from typing import Final, NamedTuple
 
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.courses.sections import SkippedRow
-from nodes.imports.requests import RequestImport
-from ops.terminal.time_zone import current_moment
+from ops.config.time_zone import current_moment
+from ops.lists.courses.sections import SkippedRow
+from ops.lists.requests import RequestImport
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.plan_types import Progress
+from projections.rooms.planning.plan_types import Phase, Progress
 from projections.rooms.planning.preview import ImportPreview
 from projections.rooms.planning.preview_results import ListPreview
 
@@ -25,6 +27,31 @@ YOUNG_OBJECTS_MAX: Final = 100_000
 
 PLANNING_LIMIT_S: Final = 10
 """The processor time after which the planner returns its best plan so far."""
+
+PROGRESS_INTERVAL_S: Final = 0.25
+
+
+class PlanningProgress(NamedTuple):
+    """The planner's phase, or None before it starts, and the number of sections that have a room so far."""
+
+    phase: Phase | None = None
+    assigned_count: int = 0
+
+
+def preview_with_progress(preview: Callable[[Progress], ListPreview]) -> Iterator[PlanningProgress | ListPreview]:
+    """Yield the planner's progress at intervals, and finally the preview. Call this in a child process."""
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
+    progress = PlanningProgress()
+
+    def record_progress(phase: Phase, assigned_count: int) -> None:
+        nonlocal progress
+        progress = PlanningProgress(phase, assigned_count)
+
+    with ThreadPoolExecutor(1) as executor:
+        result = executor.submit(preview, record_progress)
+        while not wait([result], PROGRESS_INTERVAL_S).done:
+            yield progress
+    yield result.result()
 
 
 def preview_import(

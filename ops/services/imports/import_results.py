@@ -8,10 +8,10 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from nodes.imports.courses.sections import SkippedRow
-from nodes.imports.requests import CrossListing, RequestImport
 from nodes.rooms.wire import result_message
 from nodes.rooms.wire.schema import Res
+from ops.lists.courses.sections import SkippedRow
+from ops.lists.requests import CrossListing, RequestImport
 from ops.services.imports.bulk_submit import BulkSubmission, current_rooms
 from ops.services.imports.import_preview import unreadable_row_section
 from ops.text.diagnostics import diagnostics_in_words

@@ -70,7 +70,7 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
     assert isinstance(machine, RoomsMachine)
     start, changes = DryRun(machine, state.seq, time.time_ns() // 1_000, {}), imported.changes
     while True:
-        plan = _Attempt(start.copy(), imported.term, actors).run(changes)
+        plan = _UndoAttempt(start.copy(), imported.term, actors).run(changes)
         # A section must end up with either its old or its new booking. Keeping one may block further rooms.
         obstacles = _find_half_undone_replacements(plan)
         if not obstacles:
@@ -108,7 +108,7 @@ def _change_with_blockers(change: ImportChange, candidates: Iterable[ImportChang
     return group
 
 
-class _Attempt:
+class _UndoAttempt:
     """Apply as many changes as possible to a dry run."""
 
     def __init__(self, dry_run: DryRun, term: str, actors: Mapping[int, str]) -> None:

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from es.name_validation import find_name_error
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.faculty_lookup import FacultyResolver
+from ops.lists.faculty_lookup import FacultyResolver
 from projections.rooms.directory.events import FacultiesAdded
 
 NEW_FACULTIES_MAX: Final = 60

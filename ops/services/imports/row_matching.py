@@ -10,7 +10,8 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from nodes.imports.list_options import ANY_FACULTY
+from ops.lists.list_options import ANY_FACULTY
+from ops.services.imports.list_reader import ListReader
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
@@ -20,6 +21,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, section_nam
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 
 
@@ -49,7 +51,11 @@ class TermRequests:
     def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
         query = PlacementQuery(history, term)
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
-        self.saved_answers = history.directory.import_answers
+        reader = ListReader.for_term(history, None, term)
+        # Rows that name no faculty must also be divided as their bookings are.
+        parts = {**reader.details.booked_parts}
+        parts |= {(ANY_FACULTY, name): bookings for (_, name), bookings in parts.items()}
+        self.reader = reader._replace(details=reader.details._replace(booked_parts=parts))
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
         for booking in history.bookings(term):
             requirements, section = booking.requirements, query.section(booking.number)
@@ -123,7 +129,8 @@ class TermRequests:
                     matched[row.transaction_id] = request = unmatched[0 if confirmed else -1]
                     matched_keys.add((name, request.number))
 
-        for test in (_was_imported_from_row, _is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
+        exact_tests = _was_imported_from_row, _is_identical, _has_same_values, _has_same_times
+        for test in (*exact_tests, self._has_kept_dates, self._is_rescheduled):
             assign_matches(test, confirmed=True)
         for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
             assign_matches(test, confirmed=False)
@@ -137,6 +144,14 @@ class TermRequests:
             for candidate in same_name
             if row.faculty_id in (ANY_FACULTY, candidate.faculty_id) or candidate.current.also
         ]
+
+    def _has_kept_dates(self, row: ImportedRequest, request: TermRequest) -> bool:
+        """Return whether a request is for a row's hours, in weeks that the row's list has no column for."""
+        requirements, origin = row.fit or ANY, request.origin
+        if origin is None or is_exam(origin) or requirements.weeks or row.has_stated_field("dates"):
+            return False
+        has_own_request = any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row))
+        return bool(requirements.hours) and requirements.hours == origin.times.hours and not has_own_request
 
     def _is_rescheduled(self, row: ImportedRequest, request: TermRequest) -> bool:
         """Return whether a request is for a row's class at other times, and the row has no request of its own.

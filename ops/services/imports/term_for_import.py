@@ -2,66 +2,97 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
-from itertools import chain
-from typing import Final
+from collections import Counter, defaultdict
+from itertools import chain, starmap
+from typing import Final, TypeVar
 
 from es.replication.events import EpochStarted, InSyncChanged
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.requests import TermDetails
-from nodes.rooms.catalog_file import configured_calendars, configured_catalog
+from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.wire.messages import Receipt
 from nodes.rooms.wire.schema import ProgramRequest
+from ops.config.catalog_file import configured_catalog
+from ops.config.time_zone import configured_zone, current_moment
+from ops.lists.list_options import BookedPart, TermDetails
 from ops.services.imports.continuation import continuable_imports
-from ops.terminal.time_zone import configured_zone, current_moment
+from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
-from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.commands import Reserve
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_short_event
+from projections.rooms.planning.row_instructors import RowInstructors
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import open_denials
 
 _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
 
+RoomRequest = TypeVar("RoomRequest", ProgramRequest, Reserve)
 
-def term_details(history: RequestHistory | None, config: ClusterConfig, term: str) -> TermDetails:
+
+def term_details(history: RequestHistory | None, config: ClusterConfig | None, term: str) -> TermDetails:
     """Return a term's details from the log or, if it is not open or there is no log, from the configuration."""
-    format_level = config.logged.format_level if history is None else history.directory.format_level
-    stores_accounts = format_level >= POSITIONS_LEVEL
     if history is None or term not in history.terms:
+        assert config is not None
+        format_level = config.logged.format_level if history is None else history.directory.format_level
         return TermDetails(
             configured_calendars(config).get(term),
             configured_catalog(config),
             time_zone=configured_zone(),
-            stores_accounts=stores_accounts,
+            stores_accounts=format_level >= POSITIONS_LEVEL,
+            stores_assignments=format_level >= SETTINGS_LEVEL,
+            account_domains=university_domains(config),
         )
     cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
+    origins = defaultdict[tuple[int, str], list[tuple[Booking, Origin]]](list)
+    timed_programs = set[tuple[int, str]]()
     for booking, origin in _requests_for_row_matching(history, term).items():
         requirements = booking.requirements
         name = (origin and origin.name) or section_name(booking.program, requirements.group)
         names = name, *requirements.also
+        if origin and requirements.hours:
+            timed_programs.add((booking.faculty_id, booking.sent_program))
         if names[1:]:
             cross_listed.update(names)
         if origin and not is_short_event(requirements):
             # A section's lab, or its tutorial in another list, is no part of the same classes.
             owner = booking.faculty_id, origin.list_name, booking.parameters.classrooms > 0
             series_counts.update((name, *owner) for name in names)
+        if origin and (origin.is_beside_classes or origin.meanings or not is_short_event(requirements)):
+            for name in names:
+                origins[booking.faculty_id, name].append((booking, origin))
+    parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
     divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
-    return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided, stores_accounts)
+    stores_accounts = history.directory.format_level >= POSITIONS_LEVEL
+    stores_assignments = history.directory.format_level >= SETTINGS_LEVEL
+    return TermDetails(
+        calendar,
+        catalog,
+        frozenset(cross_listed),
+        configured_zone(),
+        divided,
+        stores_accounts,
+        parts,
+        stores_assignments,
+        university_domains(config),
+        frozenset(timed_programs),
+    )
 
 
-def saved_answers(history: RequestHistory | None) -> Sequence[ImportAnswersSaved] | None:
-    """Return the answers that earlier imports kept, or None if there is no log or it cannot keep any yet."""
-    if history is None or history.directory.format_level < POSITIONS_LEVEL:
-        return None
-    return history.directory.import_answers
+def _booked_part(booking: Booking, origin: Origin) -> BookedPart:
+    values = {
+        "rooms": origin.room_counts or (booking.parameters.classrooms, booking.parameters.labs),
+        "dates": origin.times._replace(hours=()),
+        "needs": origin.needs,
+        "seats": origin.seats,
+    }
+    return BookedPart(Times.of(origin.times.hours), tuple(values.items()), bool(origin.meanings))
 
 
 def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[Booking, Origin | None]:
@@ -86,18 +117,20 @@ def _release_or_dismissal_reason(booking: Booking) -> str | None:
 
 
 def inherit_denied_row_origin(
-    history: RequestHistory, number: int, faculty_id: int, request: ProgramRequest
-) -> ProgramRequest:
+    history: RequestHistory, number: int, faculty_id: int, request: RoomRequest
+) -> RoomRequest:
     """Give a request that repeats the denied request `number` by hand the origin of that request's row, if it has one.
 
     The next import then finds the row's booking, and treats the differences as changes made by hand.
     """
-    denial, requirements, origin = history.find_booking(number), request.fit or ANY, None
+    requirements: Requirements = request.fit or ANY
+    denial, origin = history.find_booking(number), None
     if denial is not None and denial.state == DENIED and denial.term.name == request.term:
         names = section_name(request.program, requirements.group), *requirements.also
         origin = _origin_of_unbooked_row(history, denial, (faculty_id, names))
         if origin and request.fit and not requirements.accounts:
-            request = request._replace(fit=requirements._replace(accounts=denial.requirements.accounts))
+            instructors = RowInstructors(denial.calendar, requirements.since)
+            request = request._replace(fit=instructors.inherit(requirements, [denial.requirements]))
     return request._replace(fit=request.fit and request.fit._replace(origin=origin.to_stored() if origin else ()))
 
 

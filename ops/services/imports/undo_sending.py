@@ -1,8 +1,10 @@
-"""Internal: stop an import that may still be sending, and send the steps of its undo."""
+"""Undo an import: preview the undo, stop the import if it may still be sending, and send the steps."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
+from typing import NamedTuple
 from uuid import uuid4
 
 from nodes.rooms.client.sender import Sender
@@ -10,20 +12,104 @@ from nodes.rooms.principals import Principal, principal
 from nodes.rooms.wire.messages import DirectoryRequest, Receipt, RegistrarAnswer, Res
 from nodes.rooms.wire.schema import UNKNOWN
 from ops.cluster.grants.model import GrantRefused
-from ops.services.imports.import_undo import UndoPlan
-from projections.rooms.commands import UNAVAILABLE
+from ops.config.time_zone import current_moment
+from ops.errors import REFUSED, UNREACHABLE
+from ops.services.errors import Forbidden
+from ops.services.imports.errors import ImportInterrupted, ImportNotFound, ImportRefused
+from ops.services.imports.import_undo import UndoPlan, plan_undo
+from ops.services.imports.log_access import ImportLog
+from ops.services.imports.permissions import may_change_faculty
+from ops.services.plans import Actor
+from ops.text.formatting import printable_text
+from ops.text.translations import get_translations
+from projections.rooms.commands import TERM_CLOSED, UNAVAILABLE
 from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.import_changes import ImportChange, ImportChanges
+from projections.rooms.queries.import_changes import (
+    ImportChange,
+    ImportChanges,
+    import_changes,
+    import_of_event,
+    last_import,
+)
+from projections.rooms.queries.undo import UndoRefused
 
 
-class UndoIncomplete(Exception):
-    """The servers stopped answering. Repeating the undo continues it."""
+class UndoPreview(NamedTuple):
+    """An import's changes as of event `seq`, and the plan that undoes them."""
+
+    imported: ImportChanges
+    seq: int
+    plan: UndoPlan
+    whole_term: bool
 
 
-def build_stop_request(
+class UndoResult(NamedTuple):
+    """The outcome of every change, and the changes that the servers refused.
+
+    `had_continued` is True if the import logged further changes after the preview, which were undone too.
+    """
+
+    changes: list[ImportChange]
+    refused: list[ImportChange]
+    had_continued: bool
+    receipt: Receipt | None
+
+
+def preview_undo(log: ImportLog, actor: Actor, which: str | int | None, *, whole_term: bool) -> UndoPreview:
+    """Plan the undo of the import with an id or an event, or else of the latest one.
+
+    Raises ImportNotFound, ImportRefused if its term is closed, Forbidden, or OperationError if there is no log.
+    """
+    imported, seq = log.query_in_child(partial(_find_import, which, whole_term))
+    if not may_undo_import(actor, imported):
+        raise Forbidden(f"{actor.name} may not change all bookings of this import; undo it as an operator")
+    roles = {faculty_id: str(actor.role_for([faculty_id])) for faculty_id in imported.faculty_ids}
+    [plan] = log.query_state(lambda state: iter([plan_undo(state, imported, roles)]))
+    return UndoPreview(imported, seq, plan, whole_term)
+
+
+def may_undo_import(actor: Actor, imported: ImportChanges) -> bool:
+    return all(may_change_faculty(actor, faculty_id) for faculty_id in imported.faculty_ids)
+
+
+def send_undo(
+    log: ImportLog, sender: Sender, actor: Actor, preview: UndoPreview, on_progress: Callable[[int, int], None]
+) -> UndoResult:
+    """Stop an import and undo it. Raises ImportInterrupted, GrantRefused, or like `preview_undo`.
+
+    `on_progress` gets the numbers of finished and of all steps.
+    """
+    import_id, undo_sender = preview.imported.import_id, UndoSender(sender)
+    # The log is read again, so as not to stop another import that began while the user was reading the preview.
+    if stop := log.query(partial(_build_stop_request, imported=preview.imported, plan=preview.plan)):
+        undo_sender.stop_import(*stop)
+    has_continued = partial(_has_import_continued, preview, undo_sender.receipt)
+    if had_continued := log.query_after(has_continued, undo_sender.receipt):
+        preview = preview_undo(log, actor, import_id, whole_term=preview.whole_term)
+    refused = undo_sender.send_steps(preview.plan, import_id, preview.seq, on_progress)
+    return UndoResult(preview.plan.all_changes(refused), refused, had_continued, undo_sender.receipt)
+
+
+def _find_import(which: str | int | None, whole_term: bool, history: RequestHistory) -> tuple[ImportChanges, int]:
+    """Return an import's changes, and the history's last event."""
+    import_id = import_of_event(history, which) if isinstance(which, int) else which or last_import(history)
+    advice = get_translations("en")("import_undo.older")
+    if import_id is None:
+        problem = "the log has no import with an id" if which is None else f"event {which} has no import id"
+        raise ImportNotFound(f"{problem}. {advice}", REFUSED)
+    now = current_moment()  # only loading the history sets the logged time zone
+    try:
+        return import_changes(history, import_id, now, whole_term=whole_term), history.seq
+    except UndoRefused as refusal:
+        if refusal.conflict is not None:
+            raise ImportRefused(printable_text(str(refusal)), TERM_CLOSED) from None
+        raise ImportNotFound(printable_text(f"{refusal}. {advice}"), REFUSED) from None
+
+
+def _build_stop_request(
     history: RequestHistory, imported: ImportChanges, plan: UndoPlan
 ) -> tuple[DirectoryRequest, Principal] | None:
     """Return the request that stops an import and the role that sends it, or None if the import is superseded.
@@ -41,13 +127,15 @@ def build_stop_request(
     return None
 
 
-def has_import_continued(history: RequestHistory, import_id: str, after_seq: int) -> bool:
-    attributions = map(history.attribution, range(after_seq + 1, history.seq + 1))
-    return any(attribution is not None and attribution.import_id == import_id for attribution in attributions)
+def _has_import_continued(preview: UndoPreview, stop: Receipt | None, history: RequestHistory) -> bool:
+    if stop is not None and history.seq < stop.seq:
+        raise ImportInterrupted("the log on this machine is behind the primary's", UNREACHABLE)
+    attributions = filter(None, map(history.attribution, range(preview.seq + 1, history.seq + 1)))
+    return any(attribution.import_id == preview.imported.import_id for attribution in attributions)
 
 
 class UndoSender:
-    """Send an undo with retries. The methods raise UndoIncomplete or GrantRefused."""
+    """Send an undo with retries. The methods raise ImportInterrupted or GrantRefused."""
 
     def __init__(self, sender: Sender) -> None:
         self._sender = sender
@@ -60,7 +148,7 @@ class UndoSender:
     def send_steps(
         self, plan: UndoPlan, import_id: str, read_seq: int, on_progress: Callable[[int, int], None]
     ) -> list[ImportChange]:
-        """Return the changes that the servers refused. `on_progress` gets the numbers of finished and of all steps."""
+        """Return the changes that the servers refused."""
         refused = []
         messages = ((step.request(import_id, read_seq), principal(step.command.actor)) for step in plan.steps)
         for number, answer in enumerate(self._sender.send_all(messages)):
@@ -71,7 +159,7 @@ class UndoSender:
 
     def _check_answer(self, answer: RegistrarAnswer) -> None:
         if isinstance(answer, Res) and answer.status in (UNKNOWN, UNAVAILABLE):
-            raise UndoIncomplete(answer.reason)
+            raise ImportInterrupted(answer.reason or answer.status, UNREACHABLE)
         if isinstance(answer, Res) and answer.code == INVALID_GRANT:
             raise GrantRefused
         if answer.receipt is not None and (self.receipt is None or answer.receipt.seq > self.receipt.seq):

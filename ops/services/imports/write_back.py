@@ -5,22 +5,21 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from datetime import date
-from functools import partial
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.tables import DecodedFile, SourceRow, read_candidate_tables
-from nodes.imports.list_options import ANY_FACULTY
-from nodes.imports.request_rows import REQUEST_COLUMNS, SECTIONS
-from nodes.imports.requests import RequestImport, TermDetails, read_requests
-from nodes.imports.tables.columns import format_columns_option
-from nodes.imports.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
+from ops.lists.files.tables import DecodedFile, SourceRow, read_candidate_tables
+from ops.lists.list_options import ANY_FACULTY
+from ops.lists.request_rows import REQUEST_COLUMNS, SECTIONS
+from ops.lists.requests import RequestImport
+from ops.lists.tables.columns import format_columns_option
+from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
+from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequest, TermRequests
-from ops.terminal.output import escape_csv_field, printable_text
-from ops.terminal.time_zone import configured_zone
 from ops.text.dates import dates_in_words, meetings_in_words
+from ops.text.formatting import printable_text
 from ops.text.meeting_times import hours_in_words
+from ops.text.output_formats import escape_csv_field
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
@@ -42,17 +41,6 @@ _SKIPPED: Final = (
     "skipped_value",
 )
 """The import notes that explain why a row requests nothing."""
-
-
-class ReadOptions(NamedTuple):
-    """The options with which a file is read. See `read_requests`."""
-
-    faculty_id: int | None = None
-    columns: str | None = None
-    sheets: Sequence[str] = ()
-    first_day: date | None = None
-    apart: bool = False
-    duration: int | None = None
 
 
 class FileWithRooms(NamedTuple):
@@ -102,26 +90,17 @@ def _parse_as_imported(
     source: DecodedFile, requests: TermRequests, faculties: Mapping[int, str], options: ReadOptions
 ) -> RequestImport:
     """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
-    first_day = options.first_day if requests.calendar is None else None
-    read = partial(
-        read_requests,
-        source,
-        requests.term,
-        faculties,
-        columns=options.columns,
-        sheets=options.sheets,
-        first_day=first_day,
-        apart=options.apart,
-        cross_listing=False,
-        saved_answers=requests.saved_answers,
-        duration=options.duration,
-        details=TermDetails(requests.calendar, time_zone=configured_zone()),
-    )
+    options = options._replace(first_day=options.first_day if requests.calendar is None else None)
+
+    def read(**changes: Any) -> RequestImport:
+        return requests.reader.read(source, faculties, options._replace(**changes), cross_listing=False)
+
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
     if faculty_id == ANY_FACULTY and requests.has_names_across_faculties:
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
-            if not (with_faculties := read()).unknown_faculties and with_faculties.requests:
-                return read(apart=True) if any(map(requests.is_split, with_faculties.requests)) else with_faculties
+            if not (with_faculties := read(faculty_id=None)).unknown_faculties and with_faculties.requests:
+                is_split = any(map(requests.is_split, with_faculties.requests))
+                return read(faculty_id=None, apart=True) if is_split else with_faculties
     imported = read(faculty_id=faculty_id)
     return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, imported.requests)) else imported
 

@@ -10,7 +10,7 @@ from starlette.concurrency import run_in_threadpool
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
 from ops.cluster.grants.model import GrantRefused
-from ops.services.room_requests import AnswerResult, PlannedAnswer, send_answers
+from ops.services.bookings.room_requests import AnswerResult, PlannedAnswer, send_answers
 from ops.web.actions.commands import sender_for_user
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower

@@ -12,8 +12,7 @@ from typing import Any, Final, TypeVar
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 
-from nodes.config.cluster import CURVE, ClusterConfig
-from nodes.keys.allow_list_watcher import AllowListWatcher
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
@@ -36,9 +35,9 @@ from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Propo
 from projections.rooms.decisions.read_position import overtaking_seq
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.directory.commands import INVALID_GRANT
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, HELD
 from projections.rooms.queries.placements import RoomClosure
-from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
 
 AT_ONCE: Final = 32
@@ -74,17 +73,16 @@ def allowed_corrections(
     return () if operator_principal(person) is None else (*actions_by_state.get(cell.state, ()), *reopening)
 
 
-def principal_for_release(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
+def principal_for_release(person: SignedInUser | None, booking: Booking) -> Principal | None:
     """Return the identity with which the user may release a request's rooms: an operator, its faculty, or None."""
-    faculty = principals.faculty(lifecycle.faculty_id)
-    if lifecycle.result != CONFIRMED or person is None:
+    if booking.reported_state != CONFIRMED or person is None:
         return None
-    return operator_principal(person) or (faculty if person.may_act_as(faculty) else None)
+    return person.actor_for_faculty(booking.faculty_id)
 
 
-def may_amend_request(person: SignedInUser | None, lifecycle: RequestLifecycle) -> bool:
+def may_amend_request(person: SignedInUser | None, booking: Booking) -> bool:
     """Return whether the user may amend the enrollment or meeting times of a request."""
-    return principal_for_release(person, lifecycle) is not None
+    return principal_for_release(person, booking) is not None
 
 
 def refusal_if_too_large(correction: CorrectPlacements | PlacementsRequest) -> Res | None:
@@ -115,9 +113,9 @@ async def wait_for_request_number(
     """
 
     def find_request_number() -> int | None:
-        for lifecycle in follower.requests.find_by_id(transaction_id):
-            if lifecycle.faculty_id == faculty_id and (held or lifecycle.result != HELD):
-                return lifecycle.number
+        for booking in follower.history.bookings_with_id(transaction_id, faculty_id):
+            if held or booking.state != HELD:
+                return booking.number
         return None
 
     if held:  # a proposal has no receipt, so only the primary's position shows at once that it is committed
@@ -126,31 +124,24 @@ async def wait_for_request_number(
     return find_request_number()
 
 
-def sender_for_user(
-    config: ClusterConfig,
-    follower: LogFollower,
-    person: SignedInUser | None,
-    allow_list: AllowListWatcher | None = None,
-) -> Sender:
+def sender_for_user(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
     """Return how to send for a user: under the web key or, until the activation, the user's own. Raises KeysError."""
     if not config.logged.is_active:
-        return Sender(config, allow_list=allow_list)
+        return Sender(config)
     assert person is not None, "only a signed-in person can send a command"
     caller = SenderIdentity(follower.primary.principal, person.attribution, person.operator)
-    return Sender(config, caller, follower.primary.connect(), allow_list)
+    return Sender(config, caller, follower.primary.connect())
 
 
 class CommandSender:
     """Send commands to the cluster without blocking the event loop.
 
-    Requests for rooms use the interface's open connection, and every other command has its own thread. `wait_s` is how
-    long to wait for a reply, if that should be longer than a page waits.
+    `wait_s` is how long to wait for a reply, if that should be longer than a page waits.
     """
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, wait_s: float = 0.0) -> None:
         self._config, self._reply_timeout_s = config, wait_s
         self._follower = follower
-        self._allow_list: AllowListWatcher | None = None
         self._in_flight_commands: dict[Hashable, asyncio.Future[Any]] = {}
 
     async def send_room_request(
@@ -161,7 +152,7 @@ class CommandSender:
         None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
         request is sent. Raises KeysError, GrantRefused, or any exception from `on_start`.
         """
-        sender = self._sender_for(person)
+        sender = sender_for_user(self._config, self._follower, person)
 
         def start_request() -> asyncio.Future[Res]:
             if sender.direct is None:
@@ -202,7 +193,7 @@ class CommandSender:
         person: SignedInUser | None,
         wait_s: float,
     ) -> ServerAnswer | None:
-        sender = self._sender_for(person)
+        sender = sender_for_user(self._config, self._follower, person)
         start = partial(start_thread, lambda: sender.send(request, role))
         key = sender.caller, role, _without_position(request)
         answer = await self._send_unless_in_flight(key, start, on_start, wait_s)
@@ -224,7 +215,9 @@ class CommandSender:
             if len(self._in_flight_commands) >= AT_ONCE:
                 return None
             on_start()
+            stop_timing = self._follower.primary.start_timing()
             self._in_flight_commands[key] = start()
+            self._in_flight_commands[key].add_done_callback(lambda _: stop_timing())
             self._in_flight_commands[key].add_done_callback(lambda _: self._in_flight_commands.pop(key))
         answer: asyncio.Future[Result] = self._in_flight_commands[key]
         await asyncio.wait([answer], timeout=max(wait_s, self._reply_timeout_s))
@@ -234,14 +227,6 @@ class CommandSender:
         if isinstance(reply, RegistrarAnswer):
             self._follower.record_receipt(reply.receipt)
         return reply
-
-    def _sender_for(self, person: SignedInUser | None) -> Sender:
-        # Reading all public keys for each command would take longer than the command.
-        if self._allow_list is not None:
-            self._allow_list.refresh()
-        elif self._config.security == CURVE:
-            self._allow_list = AllowListWatcher(self._config.keys)
-        return sender_for_user(self._config, self._follower, person, self._allow_list)
 
 
 def start_thread(send: Callable[[], _T]) -> asyncio.Future[_T]:

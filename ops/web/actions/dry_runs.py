@@ -6,15 +6,16 @@ web process never does. It must not use the read model, which another thread may
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing
-from typing import TypeVar
 
 from es.errors import EsError
 from es.log.base import LogHead
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.catalog_file import create_configured_machine
+from ops.config.catalog_file import create_configured_machine
+from ops.config.time_zone import current_moment
+from ops.errors import OperationError
 from ops.log.commit_points import CommittedEvent
 from ops.log.log_source import (
     choose_longest_log,
@@ -25,32 +26,20 @@ from ops.log.reader import (
     replay_committed_events,
 )
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.services.correction_effects import BookingCommand, DryRunResult, dry_run
-from ops.terminal.exit_codes import CommandExit
-from ops.terminal.time_zone import current_moment
-
-_Result = TypeVar("_Result")
+from ops.services.bookings.correction_effects import BookingCommand, DryRunResult, dry_run
 
 
 def dry_run_in_child(config: ClusterConfig, command: BookingCommand, history_head: LogHead) -> DryRunResult | None:
     """Dry-run a correction on the state from `read_committed_state`. Return None if no local log is readable."""
-    return call_with_state_in_child(config, history_head, lambda state: dry_run(state, command, current_moment()))
 
-
-def call_with_state_in_child(
-    config: ClusterConfig, history_head: LogHead, use: Callable[[Fold], _Result]
-) -> _Result | None:
-    """Call `use` in a child with the state from `read_committed_state`. Return None if no local log is readable."""
-
-    def read_and_use_state() -> Iterator[_Result]:
-        yield use(read_committed_state(config, history_head))
+    def run_on_state() -> Iterator[DryRunResult]:
+        yield dry_run(read_committed_state(config, history_head), command, current_moment())
 
     try:
-        with closing(
-            SubprocessIterator(path_for_crash_message(local_log_directories(config)), read_and_use_state, detached=True)
-        ) as child:
+        path = path_for_crash_message(local_log_directories(config))
+        with closing(SubprocessIterator(path, run_on_state, detached=True)) as child:
             return next(child)
-    except (SubprocessKilled, EsError, OSError, CommandExit):
+    except (SubprocessKilled, EsError, OSError, OperationError):
         return None
 
 

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from nodes.keys.key_file import make_directory
 from ops.cluster.sign_in_codes import web_directory
-from ops.services.imports.write_back import ReadOptions
+from ops.services.imports.list_reader import ReadOptions
 
 FILES_PER_TERM_MAX: Final = 20
 FILES_MAX: Final = 60

@@ -8,9 +8,8 @@ from nodes.rooms.principals import Principal
 from ops.web.actions.commands import operator_principal
 from ops.web.authentication import SignedInUser
 from projections.rooms.events import Corrected
-from projections.rooms.history.booking import DISMISSED
+from projections.rooms.history.booking import DISMISSED, Booking
 from projections.rooms.history.store import DENIED, RequestHistory
-from projections.rooms.queries.requests import RequestLifecycle
 
 
 def is_operator_or_auditor(person: SignedInUser) -> bool:
@@ -51,8 +50,7 @@ def principal_for_undo(person: SignedInUser | None, history: RequestHistory, seq
     return operator_principal(person) if changes_closures else principal_for_faculties(person, faculty_ids)
 
 
-def may_dismiss(person: SignedInUser | None, history: RequestHistory, lifecycle: RequestLifecycle) -> bool:
+def may_dismiss(person: SignedInUser | None, booking: Booking) -> bool:
     """Return whether a request is a denial in an open term that the user may dismiss, and nobody has yet."""
-    is_pending = lifecycle.result == DENIED and not history.booking_by_number(lifecycle.number).dismissed_seq
-    is_open = is_pending and history.terms[lifecycle.term].closed_seq is None
-    return is_open and principal_for_faculty(person, lifecycle.faculty_id) is not None
+    is_open = booking.state == DENIED and not booking.dismissed_seq and booking.term.closed_seq is None
+    return is_open and principal_for_faculty(person, booking.faculty_id) is not None

@@ -14,10 +14,17 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.services.correction_effects import require_previewed_outcome
-from ops.services.correction_scope import InvalidCorrection
-from ops.services.corrections import ConcurrentChange, SectionKey, find_concurrent_changes, sections_in_correction
-from ops.services.term_dates import find_term_calendar
+from ops.services.bookings.correction_effects import require_previewed_outcome
+from ops.services.bookings.corrections import (
+    ConcurrentChange,
+    SectionKey,
+    find_concurrent_changes,
+    sections_in_correction,
+)
+from ops.services.errors import Forbidden, InvalidInput
+from ops.services.outside_accounts import outside_account_notes
+from ops.services.plans import Note
+from ops.services.terms.term_dates import find_term_calendar
 from ops.text.corrections import section_state_in_words
 from ops.web.actions.commands import CHANGED, refusal_if_too_large
 from ops.web.actions.dry_runs import dry_run_in_child
@@ -44,7 +51,7 @@ NO_PREVIEW: Final = "NO_PREVIEW"
 """A code used only by the pages, for a preview that failed because no local log is readable."""
 
 Planner: TypeAlias = Callable[[], CorrectPlacements]
-"""Builds the correction that a user asked for from the current state. Raises InvalidCorrection."""
+"""Builds the correction that a user asked for from the current state. Raises InvalidInput or Forbidden."""
 
 
 class CorrectionOrigin(NamedTuple):
@@ -98,6 +105,10 @@ class CorrectionPreviews:
         self.pending_corrections: Uploads[PendingCorrection] = Uploads()
         self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
 
+    def account_notes(self, command: CorrectPlacements) -> tuple[Note, ...]:
+        accounts = {account for amendment in command.amendments for account in amendment.accounts or ()}
+        return outside_account_notes(self._config, sorted(accounts))
+
     async def preview(
         self, origin: CorrectionOrigin, command: CorrectPlacements, replan: Planner | None
     ) -> Response | Res:
@@ -133,7 +144,7 @@ class CorrectionPreviews:
         changes = find_concurrent_changes(self._history, old_command, old_command.read_seq)
         try:
             command = outdated.replan() if outdated.replan else None
-        except InvalidCorrection:
+        except (InvalidInput, Forbidden):
             command = None
         if command is not None:
             command = command._replace(

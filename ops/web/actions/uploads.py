@@ -7,7 +7,7 @@ from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from typing import Final, Generic, NamedTuple, TypeVar
 
-from nodes.imports.files.diagnostics import WARNINGS, Diagnostic
+from ops.lists.files.diagnostics import WARNINGS, Diagnostic
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import get_translations
 

@@ -12,6 +12,7 @@ import msgspec
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
+from ops.web.api import python_client
 from ops.web.api.dispatcher import Dispatcher
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.handler_context import ApiContext
@@ -36,6 +37,7 @@ ENDPOINTS: Final = (
     *events.ENDPOINTS,
     Endpoint("GET", "/openapi.json", get_openapi, media_types=["application/json"], is_public=True),
     *writing.ENDPOINTS,
+    *python_client.ENDPOINTS,
 )
 
 

@@ -17,9 +17,18 @@ from starlette.types import Receive, Scope, Send
 
 from nodes.keys.public_keys import KeysError
 from ops.cluster.grants.model import TOKEN, GrantRefused, hash_secret
-from ops.web.api.endpoints import Endpoint, Input
+from ops.services.errors import Forbidden, InvalidInput
+from ops.services.json_types import Input
+from ops.web.api.endpoints import Endpoint
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import EVENT_STREAM, ApiError, forbidden_error, unauthorized_error, unavailable_error
+from ops.web.api.problems import (
+    EVENT_STREAM,
+    ApiError,
+    forbidden_error,
+    input_error,
+    unauthorized_error,
+    unavailable_error,
+)
 from ops.web.api.validation import parse_body, parse_parameters
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
@@ -66,6 +75,8 @@ class Dispatcher:
             arguments["call"] = await self._authenticate(request)
             if arguments["call"].person.is_requester and not endpoint.allows_requesters:
                 raise forbidden_error("a requester's token may only make, list and cancel its own requests")
+            if arguments["call"].is_visitor and not endpoint.allows_visitors:
+                raise forbidden_error("a visitor's token may only read /day, /rooms and /meetings; use another token")
         parse = (
             self._cached_parse_parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
         )
@@ -80,7 +91,9 @@ class Dispatcher:
             self._api.require_current_data()
         try:
             result = await endpoint.handler(**arguments)
-        except KeysError as error:  # a secret key was removed after the token was created
+        except InvalidInput as error:
+            raise input_error(error) from None
+        except (Forbidden, KeysError) as error:  # a secret key may have been removed after the token was created
             raise forbidden_error(str(error)) from None
         response = result if isinstance(result, Response) else json_response(result)
         return _apply_etag(request, response) if endpoint.method == "GET" else response

@@ -3,25 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from typing import Annotated, Any, Final, get_args, get_type_hints
+from typing import Annotated, Any, get_args, get_type_hints
 
 import msgspec
 from msgspec import Meta
 from starlette.responses import Response
 
 from es.name_validation import TEXT_CHARS_MAX
-
-INTEGER_MAX: Final = 2**53 - 1
-"""The largest integer that every JSON parser reads exactly."""
+from ops.services.json_types import Input
 
 Name = Annotated[str, Meta(min_length=1, max_length=TEXT_CHARS_MAX)]
-
-
-class Input(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
-    """Base class of all parameters and bodies, including nested objects.
-
-    Defaults are omitted so that a new optional field does not change the digest of an earlier call.
-    """
 
 
 class Endpoint:
@@ -31,7 +22,8 @@ class Endpoint:
     Response, or a union of both. The handler's name and docstring become the operation's id and description.
 
     `errors` lists the statuses that the handler raises, other than those that any operation can have. `media_types`
-    lists what it can return other than JSON. A requester's token is refused unless `allows_requesters` is set.
+    lists what it can return other than JSON. A requester's token is refused unless `allows_requesters` is set,
+    and a visitor's unless `allows_visitors` is.
     """
 
     def __init__(
@@ -44,10 +36,11 @@ class Endpoint:
         media_types: Sequence[str] = (),
         is_public: bool = False,
         allows_requesters: bool = False,
+        allows_visitors: bool = False,
     ) -> None:
         self.method, self.path, self.handler = method, path, handler
         self.errors, self.media_types, self.is_public = errors, media_types, is_public
-        self.allows_requesters = allows_requesters
+        self.allows_requesters, self.allows_visitors = allows_requesters, allows_visitors
         hints = get_type_hints(handler)
         self.parameters: type[Input] | None = hints.get("parameters")
         self.body: type[Input] | None = hints.get("body")

@@ -12,8 +12,9 @@ from starlette.requests import Request
 from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import spans_machines
 from nodes.keys.principals import Principal
-from nodes.rooms.catalog_file import configured_catalog
+from nodes.rooms.principals import VISITOR
 from ops.cluster.grants.model import TOKEN, AccessGrant
+from ops.config.catalog_file import configured_catalog
 from ops.web.actions.commands import CommandSender
 from ops.web.api.problems import forbidden_error, not_found_error, unauthorized_error, unavailable_error
 from ops.web.authentication import SignedInUser, UserSessions
@@ -86,6 +87,15 @@ class Call(NamedTuple):
     def person(self) -> SignedInUser:
         """The token as a user, for the permission checks and actions that pages also use."""
         return SignedInUser(None, "", self.token.principals, f"token:{self.token.name}", grant=self.token)
+
+    @property
+    def is_visitor(self) -> bool:
+        return VISITOR in self.token.keys
+
+    def require_visible_term(self, term: str, as_of: int | None = None) -> None:
+        """Raise a 404 if the caller may not see a term because it is not published."""
+        if not self.person.reader.may_read_term(self.api.history, term, as_of):
+            raise not_found_error("term", f"{term} in the published timetable")
 
     def without_revoked_principals(self) -> Call:
         """Return the call without the principals that were revoked while it waited. Raises a 401 if none is left."""

@@ -10,9 +10,14 @@ import msgspec
 from msgspec import Meta
 from starlette.responses import Response
 
+from ops.services.errors import InvalidInput, NotFound
+
 MEDIA_TYPE: Final = "application/problem+json"
 EVENT_STREAM: Final = "text/event-stream"
 RETRY_AFTER_S: Final = 1
+
+_API_NAMES: Final = {"first": "from", "last": "until", "when": "hours"}
+"""The fields whose name in the API differs from that in the use cases."""
 
 
 class Problem(msgspec.Struct):
@@ -40,6 +45,8 @@ class ApiError(Exception):
         super().__init__(detail)
         self.problem = Problem(HTTPStatus(status).phrase, status, detail, code, field)
         self._headers = headers
+        self.follows_changes = False
+        """Whether it ended an import that had begun to send its rows."""
 
     def to_response(self) -> Response:
         return Response(msgspec.json.encode(self.problem), self.problem.status, self._headers, MEDIA_TYPE)
@@ -52,6 +59,18 @@ class ApiError(Exception):
 
 def invalid_field_error(field: str, reason: str) -> ApiError:
     return ApiError(422, f"{field}: {reason}", code="BAD_FIELD", field=field)
+
+
+def input_error(error: InvalidInput, prefix: str = "") -> ApiError:
+    """Return the problem for a use case's error. `prefix` is the path of a nested input, such as `answers[2].`."""
+
+    def name_field(field: str) -> str:
+        return prefix + _API_NAMES.get(field, field)
+
+    detail, field = error.describe(name_field), name_field(error.field)
+    if isinstance(error, NotFound):
+        return ApiError(404, detail, field=field)
+    return ApiError(422, detail, code="BAD_FIELD", field=field)
 
 
 def not_found_error(field: str, name: object) -> ApiError:
@@ -68,6 +87,7 @@ def forbidden_error(detail: str) -> ApiError:
     return ApiError(403, detail, code="FORBIDDEN")
 
 
-def unavailable_error(reason: str) -> ApiError:
+def unavailable_error(reason: str, code: str | None = None) -> ApiError:
     """Return the error that tells the client to send the same request again."""
-    return ApiError(503, f"{reason}; send the same request again", headers={"Retry-After": str(RETRY_AFTER_S)})
+    headers = {"Retry-After": str(RETRY_AFTER_S)}
+    return ApiError(503, f"{reason}; send the same request again", code=code, headers=headers)

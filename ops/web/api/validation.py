@@ -10,7 +10,8 @@ from urllib.parse import parse_qsl
 
 import msgspec
 
-from ops.web.api.endpoints import Endpoint, Input
+from ops.services.json_types import Input
+from ops.web.api.endpoints import Endpoint
 from ops.web.api.problems import ApiError, invalid_field_error
 
 _LOCATED: Final = re.compile(r"(?P<reason>.*?)(?: - at `\$\.?(?P<path>[^`]*)`)?", re.DOTALL)

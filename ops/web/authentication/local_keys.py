@@ -9,10 +9,10 @@ from pathlib import Path
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.public_keys import KeysError, file_name, is_principal_revoked, list_allow_list_files, owner_of
 from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
-from nodes.rooms.principals import KINDS, REQUESTER, Principal, faculty, program
+from nodes.rooms.principals import KINDS, REQUESTER, VISITOR, Principal, faculty, program
 from ops.cluster.grants.model import ROLES
 from ops.cluster.grants.store import GrantStore
-from ops.terminal.options import pasteable_command, pasteable_option
+from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.web.authentication.user import SignedInUser
 
 
@@ -60,7 +60,7 @@ class LocalKeys:
     ) -> dict[Principal, str]:
         """Return the fingerprints of the keys that a new link or token is tied to. Raises KeysError."""
         held = dict(creator.grant.keys) if creator and creator.grant else {}
-        held[REQUESTER] = ""  # this role depends on no key
+        held[REQUESTER] = held[VISITOR] = ""  # these roles depend on no key
         if creator is not None and self._grants.log.is_active:
             # A proxy's user may act as an operator whose secret key is on another machine.
             remote = set(creator.identities) - set(self.local_principals()) - held.keys()

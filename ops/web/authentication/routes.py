@@ -16,6 +16,7 @@ from ops.text.translations import get_translations
 from ops.web.authentication import SESSION_S, UserSessions
 from ops.web.authentication.oidc import routes as oidc_routes
 from ops.web.authentication.oidc.sessions import COOKIE_PREFIX
+from ops.web.authentication.user import NO_ROLE
 from ops.web.forms import read_form
 from ops.web.routes import Access, PageRoute
 from ops.web.sessions import (
@@ -56,9 +57,15 @@ def build_routes(page: Page, timetable_path: str | None = None) -> Sequence[Page
             translate = get_translations(preferred_language(request))
             values.setdefault("problem", translate(f"session.refused.{person.refusal}", account=person.name))
             values["may_sign_out"] = person.oidc_session is not None
+            if person.oidc_session is not None:
+                values.setdefault("claims", sessions.oidc.received_claims(person.oidc_session))
         return page(request, "sign_in.html", status, to=next_url, typed=code, **values)
 
     async def show_form(request: Request) -> Response:
+        person = identified_user(request)
+        # Without `to`, the person asked for this page itself, which explains why they have no role.
+        if timetable_path and person is not None and person.refusal == NO_ROLE and "to" in request.query_params:
+            return RedirectResponse(f"{timetable_path}?rol=no", 303)
         return render_form(request, 200, request.query_params.get("to", "/"))
 
     async def sign_in(request: Request) -> Response:

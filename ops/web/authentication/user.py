@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, Principal, faculty
+from nodes.rooms.principals import EVERY_PROGRAM, REQUESTER, VISITOR, Principal, faculty
 from ops.cluster.grants.model import AccessGrant
+from ops.services.plans import Actor
 from projections.rooms.domain import term_rules
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.attribution import CONSOLE, OIDC, PROXY, Attribution
+from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 
 NO_ROLE: Final = "no_role"
 BLOCKED: Final = "blocked"
@@ -74,6 +76,12 @@ class SignedInUser(NamedTuple):
         return Attribution(self.audit_name, CONSOLE if self.name is None else PROXY)
 
     @property
+    def actor(self) -> Actor:
+        """This person, for the use cases."""
+        name = f"the {self.grant.kind} {self.grant.name}" if self.grant else self.audit_name
+        return Actor(self.identities, name, self.owner)
+
+    @property
     def operator(self) -> Principal | None:
         """The operator that this person may act as, or None."""
         return next((identity for identity in self.identities if identity.kind == "operator"), None)
@@ -87,6 +95,19 @@ class SignedInUser(NamedTuple):
     def owner(self) -> str:
         """The owner of a requester's bookings. It is empty for other people."""
         return term_rules.owner_of(self.attribution.name) if self.is_requester else ""
+
+    @property
+    def reader(self) -> Reader:
+        """This person, for deciding which personal data they see."""
+        if self.is_requester or VISITOR in self.identities:
+            return Reader(self.owner)
+        kinds = {identity.kind for identity in self.identities}
+        # A proxy's user who has no role is a reader, like an auditor.
+        if kinds & {"operator", "auditor"} or not kinds & {"faculty", "program"}:
+            return UNRESTRICTED
+        names = [identity.name for identity in self.identities if identity.kind in ("faculty", "program")]
+        faculty_ids = frozenset(int(name.partition("/")[0]) for name in names)
+        return Reader(self.account, is_staff=True, faculty_ids=faculty_ids)
 
     @property
     def role(self) -> str:

@@ -17,10 +17,10 @@ from ops.web.actions.page_action import PageAction
 from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import read_form
-from ops.web.rooms.views.downloads import table_download_response
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
+from ops.web.views.downloads import table_download_response
 
 PATH: Final = "/mensajes"
 SHOWN_MAX: Final = 50

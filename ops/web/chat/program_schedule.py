@@ -9,12 +9,12 @@ from datetime import date, timedelta
 from itertools import chain, groupby, starmap
 from typing import Final, NamedTuple
 
-from ops.terminal import time_zone
+from ops.config import time_zone
 from ops.text.meeting_times import time_range_in_words, weeks_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.booking_limits import terms_being_prepared
+from ops.web.views.booking_limits import terms_being_prepared
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES

@@ -13,7 +13,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.cluster.diagnosis.observations import observe_locally
 from ops.cluster.status_polling import build_cluster_status, fetch_statuses, process_entries, process_label
 from ops.cluster.status_web import fetch_web_statuses
-from ops.terminal.options import format_cluster_flag
+from ops.config.command_lines import format_cluster_flag
 
 EVERY_S: Final = 1.0
 _LATENCIES: Final = "recent_latencies_us"

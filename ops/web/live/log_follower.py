@@ -22,17 +22,17 @@ from es.process_priority import throttle_delay_s
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.wire.messages import Receipt
+from ops.config.time_zone import set_logged_zone
+from ops.errors import OperationError
 from ops.log.commit_points import CommittedEvent
 from ops.log.logged_settings import logged_settings_from_history
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.log.update_stream import LogUpdate, stream_updates
-from ops.terminal.exit_codes import CommandExit
+from ops.log.update_stream import POLL_QUICKLY, QUICK_FOR_S, LogUpdate, stream_updates
 from ops.web.live.position_tracker import PositionTracker
-from ops.web.live.primary_link import PrimaryLink
+from ops.web.live.primary_link import NO_PRIMARY, PrimaryLink
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
-from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
 from projections.rooms.queries.room_uses import overlapping_terms
 
@@ -48,6 +48,9 @@ WAKE_INTERVAL_S: Final = 0.01
 
 RETRY_S: Final = 5.0
 """The delay before reopening an unreadable log, which may have been repaired in the meantime."""
+
+STARTING_S: Final = 5.0
+"""How long a new interface may need to connect to the primary before that is reported as a fault."""
 
 TERM_EVENTS: Final = frozenset({"TermOpened", "TermRelisted", "TermDated", "TermRulesSet", "TermClosed", "Corrected"})
 """The events that change a term without belonging to one request."""
@@ -107,20 +110,20 @@ class LogFollower:
     def __init__(self, config: ClusterConfig, interface_name: str | None = None) -> None:
         self._config, self._servers = config, config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
-        self.positions = PositionTracker(config, self.primary.principal, self._catch_up_to)
+        self.positions = PositionTracker(config, self.primary, self._catch_up_to)
         """Started once the log has been read, from POSITIONS_LEVEL on and never with NATS."""
         self.history = _load_newest_snapshot(config)
         self.history.zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
-        config.set_logged_settings(logged_settings_from_history(self.history))
+        self._apply_logged_settings()
         self._initial_head = self.history.head
         self.room_status = RoomStatusQuery(self.history)
-        self.requests = RequestQuery(self.history)
         self.log = EventLogReader(self.history)
         self._on_change: Callable[[HistoryUpdate], None]
         self._is_stopping = threading.Event()
         self._threads: list[threading.Thread] = []
         self._reader_processes: dict[str, SubprocessIterator[LogUpdate]] = {}
         self._wakeup_pipes: list[Connection] = []
+        self._quick_polls_asked_s = float("-inf")
         self._last_known_commit: CommittedEvent | None = None
         self._events_applied_signal = asyncio.Event()
         self._end_seq_by_server: dict[str, int] = {}
@@ -129,6 +132,7 @@ class LogFollower:
         self._last_live_monotonic_s = float("-inf")
         self._last_live_wall_us: int | None = None
         self._has_caught_up = False
+        self._started_s = time.monotonic()
         self.on_batch: Callable[[Batch], None] | None = None
         """Called with each batch after it is applied."""
         self._unknown_event_error: str | None = None
@@ -181,12 +185,16 @@ class LogFollower:
         """Read new events without delay until `condition` holds, by default for at most READ_WITHIN_S seconds."""
         deadline_s = time.monotonic() + (READ_WITHIN_S if within_s is None else within_s)
         while not condition() and time.monotonic() < deadline_s:
-            for pipe in self._wakeup_pipes:
-                with suppress(OSError):  # the pipe is closed, or full because its log is not here or its reader hangs
-                    pipe.send(self._last_known_commit)
+            self._wake_readers(self._last_known_commit)
             with suppress(TimeoutError):
                 async with asyncio.timeout(WAKE_INTERVAL_S):
                     await self._events_applied_signal.wait()
+
+    def poll_quickly(self) -> None:
+        """Read new events within milliseconds for the next second, because a client is waiting for them."""
+        if time.monotonic() - self._quick_polls_asked_s > QUICK_FOR_S / 2:
+            self._quick_polls_asked_s = time.monotonic()
+            self._wake_readers(POLL_QUICKLY)
 
     async def batch_hash_at(self, seq: int) -> str | None:
         """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
@@ -201,11 +209,20 @@ class LogFollower:
                 for name in names - self._errors_by_server.keys() - self._diverged_seq_by_server.keys()
             ]
             self._has_caught_up = bool(ends) and all(end is not None and end <= self.history.seq for end in ends)
+            if self._has_caught_up:
+                self._started_s = time.monotonic()  # the first question to the primary is sent only now
         return self._has_caught_up
 
     def is_starting(self) -> bool:
         """Return whether this machine has a log that has yet to be read to its end."""
         return not self.has_caught_up() and any(has_log(server.data) for server in self._servers)
+
+    def is_connecting(self) -> bool:
+        """Return whether the interface has just started and has yet to reach the primary. Any thread may call this."""
+        client = self.primary.client
+        if client is None or time.monotonic() - self._started_s > STARTING_S:
+            return False
+        return client.active_server is None or self.why_not_ready() == NO_PRIMARY
 
     def why_not_ready(self) -> str | None:
         """Return why the read model may be more than a few seconds old, or None. Any thread may call this."""
@@ -261,11 +278,16 @@ class LogFollower:
                     # not throttled, or pages would fall further behind for as long as the load lasts.
                     if not update.reaches_end and self._last_live_wall_us is None:
                         self._is_stopping.wait(throttle_delay_s(work_s, server.data / DATA_FILE))
-            except (SubprocessKilled, EsError, OSError, CommandExit) as error:
+            except (SubprocessKilled, EsError, OSError, OperationError) as error:
                 return str(error)
         return ""
 
     # -- Methods that run in the event loop
+
+    def _wake_readers(self, message: CommittedEvent | str | None) -> None:
+        for pipe in self._wakeup_pipes:
+            with suppress(OSError):  # the pipe is closed, or full because its log is not here or its reader hangs
+                pipe.send(message)
 
     async def _catch_up_to(self, position: Receipt, within_s: float) -> bool:
         self.record_receipt(position)
@@ -296,6 +318,8 @@ class LogFollower:
             except UnknownEvent as error:
                 self._unknown_event_error = f"this version cannot read the log after event {known_seq}: {error}"
         self.primary.try_to_connect()
+        if update.uncommitted_seq > self.history.seq:
+            self.positions.ask_soon()
         self._end_seq_by_server[name] = update.end_seq
         error_text = self._unknown_event_error or update.error
         if error_text is None:
@@ -306,10 +330,14 @@ class LogFollower:
         if update.reaches_end and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:
-            self._config.set_logged_settings(logged_settings_from_history(self.history))
+            self._apply_logged_settings()
             self._on_change(self._history_update_since(known_seq))
             self._events_applied_signal.set()
             self._events_applied_signal.clear()
+
+    def _apply_logged_settings(self) -> None:
+        self._config.set_logged_settings(logged_settings_from_history(self.history))
+        set_logged_zone(self.history.directory.time_zone)
 
     def _apply_batches(self, name: str, batches: Collection[bytes]) -> None:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 import ops
 from es.log.lmdb_log import has_log
 from nodes.config.cluster import ClusterConfig, ServerConfig
-from ops.terminal.exit_codes import INTEGRITY, OK
+from ops.errors import INTEGRITY
 from ops.web.background_priority import lower_priority
 
 AGAIN_AFTER_S: Final = 600.0
@@ -92,7 +92,7 @@ class LogVerifier:
 async def _verify_log(server: ServerConfig) -> LogVerification:
     at_us = time.time_ns() // 1_000
     report, exit_code = await _run_verify(server.data)
-    verdict = {OK: SIGNED, INTEGRITY: ALTERED if report else DAMAGED}.get(exit_code, UNSHOWN)
+    verdict = {0: SIGNED, INTEGRITY: ALTERED if report else DAMAGED}.get(exit_code, UNSHOWN)
     if verdict == SIGNED and not report["signed_seq"] and report["events"]:
         verdict = UNSIGNED
     first_seq, last_seq = report.get("altered") or (0, 0)
@@ -127,4 +127,4 @@ async def _run_verify(data_dir: Path) -> tuple[dict[str, Any], int]:
         if process.returncode is None:
             process.kill()
             await process.wait()
-    return json.loads(output) if output else {}, process.returncode or OK
+    return json.loads(output) if output else {}, process.returncode or 0

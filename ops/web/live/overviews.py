@@ -10,7 +10,8 @@ from functools import lru_cache
 from typing import Final
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.catalog_file import configured_calendars, configured_catalog
+from nodes.rooms.configured_machine import configured_calendars
+from ops.config.catalog_file import configured_catalog
 from ops.web.live_updates import LiveUpdateHub
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability

@@ -5,17 +5,18 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
 from contextlib import suppress
 from typing import Final
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.principals import Principal
 from nodes.keys.public_keys import KeysError
 from nodes.process.loop import read_clock
-from nodes.rooms.client.position import NoPosition, PositionClient
+from nodes.rooms.client.call import PendingCall, ServerAnswer
+from nodes.rooms.client.position import NoPosition, new_question, position_in
 from nodes.rooms.wire.messages import Receipt
-from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, NO_PRIMARY
+from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, NO_PRIMARY, PrimaryLink
 
 BACKGROUND_S: Final = 2.0
 """The pause between questions while no reader asks. It leaves time for a failover within LEVEL_WITHIN_US."""
@@ -31,10 +32,9 @@ class PositionTracker:
     """
 
     def __init__(
-        self, config: ClusterConfig, principal: Principal, catch_up: Callable[[Receipt, float], Awaitable[bool]]
+        self, config: ClusterConfig, primary: PrimaryLink, catch_up: Callable[[Receipt, float], Awaitable[bool]]
     ) -> None:
-        self._config, self._principal, self._catch_up = config, principal, catch_up
-        self._client: PositionClient | None = None
+        self._config, self._primary, self._catch_up = config, primary, catch_up
         self._task: asyncio.Task[None] | None = None
         self._is_wanted = asyncio.Event()
         self._next_result: asyncio.Future[bool] | None = None
@@ -55,7 +55,6 @@ class PositionTracker:
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
-        self._disconnect()
 
     async def confirm(self) -> bool:
         """Wait until the read model has everything that was confirmed before this call, and return whether it has."""
@@ -69,16 +68,15 @@ class PositionTracker:
             self.failure = NO_PRIMARY
         return result.done() and result.result()
 
+    def ask_soon(self) -> None:
+        """Ask for the position, without waiting for the answer."""
+        self._is_wanted.set()
+
     def why_not_recent(self) -> str | None:
         """Return why the read model may be more than LEVEL_WITHIN_US old, or None."""
         if self.confirmed_at is not None and read_clock().boot_us - self.confirmed_at.boot_us <= LEVEL_WITHIN_US:
             return None
         return self.failure or NO_PRIMARY
-
-    def _disconnect(self) -> None:
-        client, self._client = self._client, None
-        if client is not None:
-            client.close()
 
     async def _ask_repeatedly(self) -> None:
         while True:
@@ -98,29 +96,20 @@ class PositionTracker:
     async def _ask_and_catch_up(self, deadline_s: float) -> str | None:
         """Return why the read model could not be confirmed, or None."""
         try:
-            client = self._client = self._client or PositionClient(self._config, self._principal)
-            client.ask(deadline_s)
-            while (position := client.poll()) is None:
-                await _wait_until_readable(client.descriptors, client.timeout_s)
+            position = await self._ask(deadline_s)
         except KeysError:
-            return f"there is no key for {self._principal} in {self._config.keys}"
+            return f"there is no key for {self._primary.principal} in {self._config.keys}"
         except NoPosition:
             return NO_PRIMARY
         except Exception as error:  # noqa: BLE001 - the questions must resume, for example once descriptors are free
-            self._disconnect()
             return f"could not ask the primary: {error}"
         self.primary_seq = position.seq
         return None if await self._catch_up(position, deadline_s - time.monotonic()) else BEHIND
 
-
-async def _wait_until_readable(descriptors: list[int], timeout_s: float) -> None:
-    loop, is_due = asyncio.get_running_loop(), asyncio.Event()
-    timer = loop.call_later(timeout_s, is_due.set)
-    for descriptor in descriptors:
-        loop.add_reader(descriptor, is_due.set)
-    try:
-        await is_due.wait()
-    finally:
-        timer.cancel()
-        for descriptor in descriptors:
-            loop.remove_reader(descriptor)
+    async def _ask(self, deadline_s: float) -> Receipt:
+        answer: Future[ServerAnswer | None] = Future()
+        answer.set_running_or_notify_cancel()  # the connection sets the result even if this task is cancelled
+        within_us = int((deadline_s - time.monotonic()) * 1_000_000)
+        call = PendingCall(new_question(), within_us, answer.set_result, waits_for_servers=True)
+        self._primary.connect().start_calls([call])
+        return position_in(await asyncio.wrap_future(answer))

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.process.loop import read_clock
+from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import principals
 from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.client_metrics import FailoverWaits
 
 LEVEL_WITHIN_US: Final = 5_000_000
 """How far behind a primary an interface may be. It bounds how long a revoked grant can still read."""
@@ -26,10 +29,11 @@ class PrimaryLink:
         self.name = name
         self.principal = principals.web(name)
         self.client: DirectClient | None = None
+        self.failover_waits = FailoverWaits()
 
     def connect(self) -> DirectClient:
         """Return the client, starting it if necessary. Raises KeysError."""
-        if self.client is None:
+        if self.client is None or self.client.is_closed:
             self.client = DirectClient(self._config, self.principal)
         return self.client
 
@@ -42,6 +46,23 @@ class PrimaryLink:
         client, self.client = self.client, None
         if client is not None:
             client.close()
+
+    def start_timing(self) -> Callable[[], None]:
+        """Return a function to call when a request stops waiting. It records the wait if the primary has changed."""
+        before, began_us = self._newest_primary(), read_clock().boot_us
+
+        def stop_timing() -> None:
+            after, ended_us = self._newest_primary(), read_clock().boot_us
+            if before is not None and after is not None and after.node != before.node:
+                self.failover_waits.observe(after.epoch, ended_us - began_us, ended_us)
+
+        return stop_timing
+
+    def _newest_primary(self) -> ServerHeartbeat | None:
+        """Return the last heartbeat of the newest primary, even if that server has since been lost."""
+        received = [] if self.client is None else list(self.client.heartbeats.values())
+        active = [heartbeat for heartbeat, _ in received if heartbeat.active]
+        return max(active, key=lambda heartbeat: heartbeat.epoch, default=None)
 
     def why_behind(self, seq: int) -> str | None:
         """Return why a read model that ends at event `seq` may be outdated, judging by heartbeats, or None."""

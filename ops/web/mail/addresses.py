@@ -16,11 +16,6 @@ def address_of_person(name: str, domain: str | None) -> str | None:
     return address if is_mail_address(address) else None
 
 
-def is_within_domain(account: str, domain: str | None) -> bool:
-    """Return whether an account belongs to a domain or one of its subdomains."""
-    return domain is not None and account.endswith((f"@{domain.lower()}", f".{domain.lower()}"))
-
-
 def staff_addresses(
     directory: Directory,
     configured_people: Mapping[str, Iterable[str]],

@@ -7,10 +7,11 @@ from typing import Final
 
 from nodes.config.mail import MailConfig
 from ops.text.translations import get_translations
-from ops.web.mail.addresses import address_of_person, is_within_domain, staff_addresses
+from ops.web.mail.addresses import address_of_person, staff_addresses
 from ops.web.mail.notice_texts import describe_notice, describe_term_dates, loses_room
 from ops.web.mail.relay import Draft
-from ops.web.rooms.views.links import request_url
+from ops.web.views.links import request_url
+from projections.rooms.domain.accounts import is_within_domain
 from projections.rooms.history.store import CLOSED, RequestHistory
 from projections.rooms.queries import notices
 from projections.rooms.queries.notices import FACULTY_PREFIX, OWNER_PREFIX, Notice

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
 
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
@@ -13,11 +13,11 @@ from ops.text.placements import booked_times_in_words
 from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from ops.web.rooms.views.own_bookings import reason_for_owner
+from ops.web.views.own_bookings import reason_for_owner
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.effects import BookingEffect, Meetings
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import NEVER
+from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.term_rules import BEGUN, ROOM_CLOSED, find_break
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
@@ -37,6 +37,8 @@ def describe_notice(
     history: RequestHistory, notice: Notice, now: Moment, translate: Translations, *, is_personal: bool
 ) -> list[str]:
     """Return the lines about one booking. `is_personal` means that its requester or instructor reads them."""
+    if notice.kind == notices.HANDED_OVER:
+        return _describe_handover(notice, now, translate)
     before, after = notice.change
     has_ended = notice.kind in (notices.REJECTED, notices.EXPIRED, notices.CANCELLED)
     state = without_ended_meetings((before if has_ended else after).to_state(), now)
@@ -68,6 +70,24 @@ def describe_notice(
     return lines
 
 
+def _describe_handover(notice: Notice, now: Moment, translate: Translations) -> list[str]:
+    """Return the lines for an instructor. They omit the reason, which is often about a colleague."""
+    before, after = notice.change
+    lines = [after.full_name]
+    if notice.lost:
+        when = booked_times_in_words(after.dated_times(notice.lost), translate)
+        lines.append(translate("mail.what.no_longer_teaches", when=when, term=after.term.name))
+    if notice.gained:
+        when = booked_times_in_words(after.dated_times(notice.gained), translate)
+        rooms = abbreviate_room_ids([room.id for room in after.to_state().rooms_during(notice.gained)])
+        lines.append(translate("mail.what.now_teaches", when=when, term=after.term.name))
+        lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
+    # The meetings that the instructor keeps may have changed too.
+    if all(without_ended_meetings(booking.to_state(), now).meetings for booking in (before, after)):
+        lines += _describe_change(notice.change, now, translate, is_personal=True, omit=notice.gained | notice.lost)
+    return [*lines, translate("mail.next.contact", faculty=after.faculty)]
+
+
 def loses_room(notice: Notice, now: Moment) -> bool:
     """Return whether the change itself leaves a meeting without a room."""
     if notice.kind != notices.CHANGED:
@@ -97,7 +117,10 @@ def _describe_request(booking: Booking, translate: Translations) -> Iterator[str
     yield translate("mail.next.answer", time=timestamp_in_words(booking.deadline_us, translate))
 
 
-def _describe_change(change: BookingStep, now: Moment, translate: Translations, *, is_personal: bool) -> Iterator[str]:
+def _describe_change(
+    change: BookingStep, now: Moment, translate: Translations, *, is_personal: bool, omit: Times = NEVER
+) -> Iterator[str]:
+    """Yield a sentence for each change. Meetings in `omit` do not count as removed or added."""
     for phrase in meeting_changes_in_words(notices.effect_of_new_dates(change, now), translate):
         yield f"{phrase[0].upper()}{phrase[1:]}."
 
@@ -107,9 +130,14 @@ def _describe_change(change: BookingStep, now: Moment, translate: Translations, 
     rest = effect._replace(
         moved=[move for move in effect.moved if move not in lost_rooms], unplaced=None, over_capacity=()
     )
-    if is_personal:  # details are for staff
-        old = effect.old_requirements
-        rest = rest._replace(requirements=effect.requirements._replace(details=old.details, accounts=old.accounts))
+    if omit:
+        rest = rest._replace(removed=_meetings_outside(rest.removed, omit), added=_meetings_outside(rest.added, omit))
+    if is_personal:  # details and accounts are for staff
+        staff_fields: dict[str, Any] = {"details": (), "accounts": (), "assignments": ()}
+        rest = rest._replace(
+            old_requirements=rest.old_requirements._replace(**staff_fields),
+            requirements=rest.requirements._replace(**staff_fields),
+        )
     if notices.is_visible(rest):
         yield from effect_sentences(rest, translate)
     if closed := _closed_rooms(change.after, rest):
@@ -126,6 +154,10 @@ def _describe_change(change: BookingStep, now: Moment, translate: Translations, 
         if closed := _closed_rooms(change.after, effect._replace(moved=lost_rooms)):
             text += translate("mail.because_closed", rooms=abbreviate_room_ids(closed), count=len(closed))
         yield f"{text}."
+
+
+def _meetings_outside(groups: Sequence[Meetings], times: Times) -> list[Meetings]:
+    return [Meetings(room, when._replace(stored=when.stored - times)) for room, when in groups if when.times - times]
 
 
 def _closed_rooms(booking: Booking, effect: BookingEffect) -> list[str]:

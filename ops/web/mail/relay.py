@@ -14,6 +14,7 @@ from email.policy import SMTP
 from email.utils import formatdate
 from hashlib import sha256
 from typing import Final, NamedTuple
+from urllib.parse import urlsplit
 
 from nodes.config.mail import MailConfig, split_sender
 from nodes.config.text_encoding import decode_text
@@ -23,6 +24,7 @@ TIMEOUT_S: Final = 30.0
 
 _CLOSING: Final = 421
 _AUTHENTICATION_REQUIRED: Final = 530
+_AUTHENTICATION_FAILED: Final = (534, 535)
 
 _ENHANCED_STATUS: Final = re.compile(r"[ #][45]\.(\d{1,3}\.\d{1,3})(?![.\d])")
 _RECIPIENT_STATUSES: Final = ("1.1", "1.2", "1.3", "1.4", "1.6", "1.10", "2.1", "2.2")
@@ -79,6 +81,21 @@ def build_message(config: MailConfig, draft: Draft, identity: tuple[object, ...]
     return message
 
 
+class _SmtpConnection(smtplib.SMTP):
+    """Remembers a refusal. smtplib tries another greeting or mechanism after one, and reports only that attempt."""
+
+    last_refusal: smtplib.SMTPResponseException | None = None
+
+    def getreply(self) -> tuple[int, bytes]:
+        code, reply = super().getreply()
+        self.last_refusal = smtplib.SMTPResponseException(code, reply) if code >= 400 else None
+        return code, reply
+
+
+class _TlsConnection(_SmtpConnection, smtplib.SMTP_SSL):
+    pass
+
+
 class Relay:
     """Connects, encrypts and signs in when it is created. Raises MailError."""
 
@@ -88,16 +105,20 @@ class Relay:
         host, _, port = config.relay.rpartition(":")
         # Without a context of its own, smtplib accepts any certificate.
         context = _create_tls_context(config)
+        name = _greeting_name(config)
         with self._explain_errors():
             if config.security == "tls":
-                self._smtp: smtplib.SMTP = smtplib.SMTP_SSL(host, int(port), timeout=TIMEOUT_S, context=context)
+                self._smtp: _SmtpConnection = _TlsConnection(host, int(port), name, timeout=TIMEOUT_S, context=context)
             else:
-                self._smtp = smtplib.SMTP(host, int(port), timeout=TIMEOUT_S)
+                self._smtp = _SmtpConnection(host, int(port), name, timeout=TIMEOUT_S)
         # A cancelled caller cannot close the connection, because its thread may still be using it.
         weakref.finalize(self, self._smtp.close).atexit = False
         try:
             with self._explain_errors():
-                self._start_session(context, password)
+                try:
+                    self._start_session(context, password)
+                except smtplib.SMTPServerDisconnected as error:
+                    raise self._smtp.last_refusal or error from None
         except MailError:
             self._smtp.close()
             raise
@@ -131,7 +152,7 @@ class Relay:
             if not smtp.has_extn("starttls"):
                 raise MailError(f"the relay at {config.relay} does not offer STARTTLS; check mail.security")
             smtp.starttls(context=context)
-            smtp.ehlo()
+            smtp.ehlo_or_helo_if_needed()
         if config.user is not None:
             if not smtp.has_extn("auth"):
                 raise MailError(f"the relay at {config.relay} takes no password; remove mail.user")
@@ -155,10 +176,18 @@ class Relay:
             raise MailError(f"{problem}; check mail.relay and mail.security, and that it is running") from None
 
 
+def _greeting_name(config: MailConfig) -> str:
+    """Return a name of the university's for EHLO. Relays may refuse an address or a machine's internal name."""
+    host = urlsplit(config.url).hostname or ""
+    if "." in host and not host.replace(".", "").isdecimal():
+        return host
+    return split_sender(config.sender)[1].partition("@")[2]
+
+
 def _remedy_for(error: smtplib.SMTPResponseException) -> str:
     if error.smtp_code < 500:
         return "try again later"
-    if isinstance(error, smtplib.SMTPAuthenticationError):
+    if isinstance(error, smtplib.SMTPAuthenticationError) or error.smtp_code in _AUTHENTICATION_FAILED:
         return "check mail.user and mail.password_file"
     if error.smtp_code == _AUTHENTICATION_REQUIRED:
         return "check mail.security, mail.user and mail.password_file"

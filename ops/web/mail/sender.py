@@ -348,7 +348,8 @@ class MailSender:
 
     def _ask_primary(self, position: MailPositionSaved) -> RegistrarAnswer:
         request = DirectoryRequest(str(uuid4()), position)
-        return Sender(self._config).send(request, self._follower.primary.principal)
+        primary = self._follower.primary
+        return Sender(self._config, direct=primary.client).send(request, primary.principal)
 
     def _saved_position(self) -> MailPositionSaved | None:
         position = self._history.directory.mail_position

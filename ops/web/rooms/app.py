@@ -28,6 +28,7 @@ from ops.web.rooms.pages.bookings import (
     booking,
     dismissal,
     edit_booking,
+    instructors,
     meeting_changes,
     new_request,
     offers,
@@ -39,9 +40,9 @@ from ops.web.rooms.pages.lecturers import my_week, own_booking
 from ops.web.rooms.pages.room_changes import correction_preview, corrections
 from ops.web.rooms.pages.schedules import calendars, public_timetable, rooms, utilization, week
 from ops.web.rooms.pages.uploads import example_files, file_downloads, import_undo, imports
-from ops.web.rooms.views.links import BOOKING_PATH, MEETING_PATH, SEARCH_PATH
 from ops.web.routes import Access
 from ops.web.server import NavigationEntry, WebApp
+from ops.web.views.links import BOOKING_PATH, MEETING_PATH, SEARCH_PATH
 from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
 
@@ -88,6 +89,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *meeting_changes.build_routes(follower, map_builder, previews),
             *imports.build_routes(config, directory, follower, map_builder, uploads),
             *edit_booking.build_routes(follower, previews),
+            *instructors.build_routes(follower, previews),
             *corrections.build_routes(follower, map_builder, commands, previews),
             *correction_preview.build_routes(follower, previews, commands),
             *request_actions.build_routes(follower, commands),
@@ -95,7 +97,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
             *import_undo.build_routes(config, follower),
             *term_dates.build_routes(follower, map_builder, commands),
             *term_rules.build_routes(follower, map_builder, commands),
-            *terms.build_routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
+            *terms.build_routes(follower, map_builder, commands, config, FileStore(directory)),
             *new_term.build_routes(follower.history, commands),
             *file_downloads.build_routes(config, follower, FileStore(directory)),
             *example_files.build_routes(config),
@@ -121,8 +123,7 @@ def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> 
         ],
         requester_navigation=[
             NavigationEntry(my_week.PATH, "my_week.title", other_paths=("/solicitudes", MEETING_PATH)),
-            NavigationEntry("/aulas", "layout.calendar"),
-            NavigationEntry(BOOKING_PATH, "my_requests.ask"),
+            NavigationEntry(BOOKING_PATH, "my_requests.ask", other_paths=("/aulas",)),
         ],
         lifespan=lifespan,
         freshness=lambda: _follower_freshness(follower),

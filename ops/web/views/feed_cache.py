@@ -9,8 +9,8 @@ from importlib import import_module
 from typing import Final, TypeVar
 
 from ops.cluster.grants.model import AccessGrant
+from ops.config.time_zone import zone_name
 from ops.services.calendars.calendar_sections import TermSections, select_feed_sections
-from ops.terminal.time_zone import zone_name
 from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.directory.grants import PERSON
 from projections.rooms.history.store import RequestHistory

@@ -18,10 +18,11 @@ from starlette.requests import Request
 
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.times.single_date import has_dated_meetings
-from nodes.rooms.catalog_file import configured_calendars, configured_catalog
-from ops.services.term_dates import find_term_calendar
-from ops.terminal import time_zone
+from nodes.rooms.configured_machine import configured_calendars
+from ops.config import time_zone
+from ops.config.catalog_file import configured_catalog
+from ops.lists.times.single_date import has_dated_meetings
+from ops.services.terms.term_dates import find_term_calendar
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closure_in_words
 from ops.text.requests import room_counts_in_words
@@ -133,13 +134,9 @@ class RoomMapBuilder:
         )
 
     @property
-    def _configured_terms(self) -> tuple[str, ...]:
-        return (self._config.current_term, self._config.term, *(self._config.terms or ()))
-
-    @property
     def default_term(self) -> str:
         """The default term: the current term or, if that is closed, the newest open term."""
-        opened, configured_term = self._follower.history.terms, self._configured_terms[0]
+        opened, configured_term = self._follower.history.terms, self._config.current_term
         if configured_term not in opened or opened[configured_term].closed_seq is None:
             return configured_term
         return next(
@@ -176,7 +173,7 @@ class RoomMapBuilder:
 
     def terms(self) -> Sequence[str]:
         """Return the names of all terms, newest last."""
-        return list(dict.fromkeys((*self._follower.history.terms, *reversed(self._configured_terms))))
+        return list(dict.fromkeys((*self._follower.history.terms, *reversed(self._config.configured_terms))))
 
     def calendar(self, term: str) -> TermCalendar | None:
         """Return a term's dates, or None if it has none."""
@@ -184,7 +181,7 @@ class RoomMapBuilder:
 
     def get_room_map(self, term: str, seq: int | None = None, hours: Hours = ()) -> RoomMap:
         """Return a term's room map, from today or as of event `seq`, for all week or for `hours`. Raises KeyError."""
-        if term not in self._follower.history.terms and term not in self._configured_terms:
+        if term not in self._follower.history.terms and term not in self._config.configured_terms:
             raise KeyError(term)
         self._displayed_terms.add(term)
         return self._cached_room_map(

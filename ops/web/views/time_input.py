@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from nodes.imports.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
-from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError
+from ops.lists.times.single_date import UnbookableDate, has_dated_meetings, parse_dates
+from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks

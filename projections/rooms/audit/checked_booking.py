@@ -5,7 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import date
 
-from projections.rooms.audit.checked_calendar import ALL_WEEKS, WEEK, WEEKS, times_of, times_of_schedule
+from projections.rooms.audit.checked_calendar import (
+    ALL_WEEKS,
+    EVERYTHING,
+    WEEK,
+    WEEKS,
+    times_of,
+    times_of_periods,
+    times_of_schedule,
+)
 from projections.rooms.domain.requirements import ANY, Requirements
 
 
@@ -44,6 +52,11 @@ class CheckedBooking:
         meetings = self._weeks_by_meeting().items()
         return times_of_schedule(tuple((start, start + 1, weeks) for (start, _), weeks in meetings))
 
+    def times_of_instructor(self, account: str) -> int:
+        """Return the times at which the meetings that an account teaches may begin."""
+        periods = [(hours, weeks) for instructor, hours, weeks in self.request.assignments if instructor == account]
+        return EVERYTHING if account in self.request.accounts and not periods else times_of_periods(periods)
+
     def seats_on(self, day: date) -> int:
         for end_date, seats in self.request.earlier_seats:
             if day.isoformat() < end_date:
@@ -55,6 +68,8 @@ class CheckedBooking:
         meetings = [((1 << end) - (1 << start), weeks) for (start, end), weeks in self._weeks_by_meeting().items()]
         if not meetings:
             return scope
+        if scope == EVERYTHING:
+            return self.times
         touched_times = 0
         for week in range(WEEKS):
             in_week = scope >> week * WEEK & (1 << WEEK) - 1

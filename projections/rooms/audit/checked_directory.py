@@ -31,13 +31,14 @@ _CHANGES: Final = frozenset(
     ("Released", "Reinstated", "Corrected", "TermDated", "TermRulesSet", "TermRelisted", "TermClosed")
 )
 
-_ACCOUNTS_INDEX: Final = Requirements._fields.index("accounts") - FLAT_FIELDS
+_EXTRA_FIELDS: Final = Requirements._fields[FLAT_FIELDS:]
 
 _LEVELS: Final = {
     **{(name, 1): 1 for name in directory.DIRECTORY_TYPES.keys() - {"DirectoryActivated", "FormatLevelRaised"}},
     ("Corrected", 4): 1,
     ("Reinstated", 1): 1,
     ("ImportAnswersSaved", 1): 3,
+    ("ImportAnswersSaved", 2): 4,
     ("ImportStarted", 2): 2,
     ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,
@@ -49,6 +50,8 @@ _LEVELS: Final = {
     ("BindingCleared", 1): 3,
     ("AllBindingsCleared", 1): 3,
     ("TermRulesSet", 2): 3,
+    ("TimeZoneChosen", 1): 4,
+    ("ErasureOrdered", 1): 4,
 }
 """The format level of each event type and version that needs one."""
 
@@ -104,6 +107,9 @@ class CheckedDirectory:
             self._people.apply(record)
         elif type(record) is events.ProgramRegistered:
             self._register_program(record)
+
+    def has_program(self, faculty_id: int, program_id: int) -> bool:
+        return (faculty_id, program_id) in self._program_ids
 
     @property
     def format_level(self) -> int:
@@ -287,22 +293,26 @@ def _is_allowed_for(principals: set[str], entry: LogEntry, record: events.Record
 
 def _required_level(entry: LogEntry, record: events.Record) -> int:
     """Return the lowest format level that allows an event."""
-    if _names_accounts(record):
+    is_for_visitor = type(record) is directory.GrantCreated and "visitor" in Grant(*record.grant).principals
+    if is_for_visitor or _sets_field(record, "assignments"):
+        return 4
+    is_personal_feed = type(record) is directory.GrantCreated and Grant(*record.grant).is_personal_feed
+    if is_personal_feed or _sets_field(record, "accounts"):
         return 3
     is_limited_release = type(record) is events.Released and record.at is not None and not record.since
+    level = _LEVELS.get((entry.type, fields_version(entry.version)), 0)
     if has_stamp(entry.version) or is_limited_release or _is_over_capacity(record):
-        return 2
-    if has_suffix(entry.version):
-        return _LEVELS.get((entry.type, fields_version(entry.version)), 1)
-    return _LEVELS.get((entry.type, entry.version), 0)
+        return max(level, 2)
+    return max(level, 1) if has_suffix(entry.version) else level
 
 
-def _names_accounts(record: events.Record) -> bool:
+def _sets_field(record: events.Record, name: str) -> bool:
+    """Return whether an event stores a field of `Requirements` that a format level added."""
     if type(record) is events.Reserved or type(record) is events.Denied:
-        return len(record.extra) > _ACCOUNTS_INDEX
+        return len(record.extra) > _EXTRA_FIELDS.index(name)
     if type(record) is events.Corrected:
-        return any("accounts" in dict(events.Amended(*amendment).extra) for amendment in record.amendments)
-    return type(record) is directory.GrantCreated and Grant(*record.grant).is_personal_feed
+        return any(name in dict(events.Amended(*amendment).extra) for amendment in record.amendments)
+    return False
 
 
 def _is_over_capacity(record: events.Record) -> bool:
@@ -314,4 +324,5 @@ def _may_change_directory(actor: str, record: events.Record) -> bool:
         return actor == events.faculty_actor(record.faculty_id)
     if isinstance(record, _IMPORT_CHANGES) and set(map(events.faculty_actor, record.faculty_ids)) == {actor}:
         return True
-    return events.is_operator(actor) or actor.startswith("web:")
+    is_web_allowed = not isinstance(record, directory.ErasureOrdered)
+    return events.is_operator(actor) or (is_web_allowed and actor.startswith("web:"))

@@ -37,6 +37,9 @@ class CheckedPeople:
                 self._bound.discard(record.account)
             case directory.AllBindingsCleared():
                 self._bound.clear()
+            case directory.ErasureOrdered():
+                if record.account not in self._blocked:
+                    self._report_violation("person", f"{record.account} is to be erased, but was not removed")
             case directory.GrantCreated():
                 if (name := lower_ascii(Grant(*record.grant).name)) in self._blocked:
                     self._report_violation("person", f"a grant is created for {name}, who was removed")
@@ -56,7 +59,7 @@ def _manages_own_access(account: str, roles: set[str], record: events.Record) ->
         grant = Grant(*record.grant)
         if grant.kind == FEED:
             return grant.name == account
-        return grant.kind == TOKEN and roles.issuperset(grant.principals)
+        return grant.kind == TOKEN and (roles | {"visitor"}).issuperset(grant.principals)
     if isinstance(record, directory.SubjectBound):
         return record.account == account
     return isinstance(record, directory.GrantsRevoked)

@@ -66,7 +66,7 @@ class CheckedRules:
             problems += [("request", text) for text in self._add_request(event, transaction, after, labels)]
         elif role == "requester" or transaction in self._owners:
             problems += [("request", text) for text in self._check_owned(event, transaction, before, after)]
-        if role == "requester" and after and after.request.accounts != (before.request.accounts if before else ()):
+        if role == "requester" and after and _instructors(after) != _instructors(before):
             problems.append(("request", "gets its accounts from a requester"))
         for rule, text in problems:
             self._report_violation(rule, f"{format_transaction(transaction)} {text}")
@@ -173,10 +173,10 @@ class CheckedRules:
     ) -> Iterator[str]:
         kind, owner, is_requester = type(event.record), self._owners.get(transaction), event.stamp.role == "requester"
         if is_requester and event.stamp.owner != owner:
-            if before is None or event.stamp.owner not in before.request.accounts:
+            if before is None or not before.times_of_instructor(event.stamp.owner):
                 yield "is changed by a requester who does not own it"
             elif after is None or not self._may_instructor_change(event, before, after):
-                yield "is changed by an instructor, who may only cancel one future meeting in a term open to everyone"
+                yield "is changed by an instructor, who may only cancel one future meeting of their own in an open term"
         elif is_requester and kind is events.Confirmed:
             if transaction not in self._without_approval:
                 yield "is confirmed by its requester, although it needs approval"
@@ -200,6 +200,8 @@ class CheckedRules:
         old_times, new_times = (self._effective_times(booking, booking.times) for booking in (before, after))
         start = before.meeting_starts() & old_times & ~new_times
         if start.bit_count() != 1 or new_times != old_times & ~before.meetings_overlapping(start):
+            return False
+        if not start & before.times_of_instructor(event.stamp.owner):
             return False
         day = next(calendar.dates(start))
         minute = (calendar.slots_on_day(start, day).bit_length() - 1) * SLOT_MINUTES
@@ -231,3 +233,7 @@ class CheckedRules:
 
 def _differing_times(old_rooms: dict[str, int], new_rooms: dict[str, int]) -> int:
     return reduce(or_, (old_rooms.get(room, 0) ^ new_rooms.get(room, 0) for room in old_rooms | new_rooms), 0)
+
+
+def _instructors(booking: CheckedBooking | None) -> tuple[object, object]:
+    return ((), ()) if booking is None else (booking.request.accounts, booking.request.assignments)

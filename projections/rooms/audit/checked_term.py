@@ -49,7 +49,7 @@ class CheckedAllocation:
         return not in_different_weeks and bool(self.slots & other.slots)
 
     def booking(self) -> CheckedBooking:
-        request = Requirements.from_stored(self.request)
+        request = self.request if isinstance(self.request, Requirements) else Requirements.from_stored(self.request)
         booking = CheckedBooking(request.hours, request.weeks, self.granted, {}, {*self.labs, *self.mobile}, request)
         booking.rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), booking.times)
         return booking

@@ -34,7 +34,7 @@ from projections.rooms.audit.client_observations import ObservedTermClose as Obs
 from projections.rooms.audit.client_observations import Seen as Seen
 from projections.rooms.audit.client_observations import Transaction as Transaction
 from projections.rooms.audit.client_observations import describe_observation as describe_observation
-from projections.rooms.audit.dated_occupancy import CheckedBooking, DatedOccupancy
+from projections.rooms.audit.dated_occupancy import DatedOccupancy
 from projections.rooms.audit.term_collisions import collisions_between
 from projections.rooms.audit.term_filter import SKIPPED
 from projections.rooms.domain.name_matching import normalize_name
@@ -413,6 +413,8 @@ class RoomsChecker:
         if kind is events.Reserved or kind is events.Denied:
             if transaction in self._term_by_transaction:
                 self._report_violation("one-outcome", f"{format_transaction(transaction)} is decided a second time")
+            if not self._directory.has_program(record.faculty_id, record.program_id):
+                self._report_violation("reference", f"{format_transaction(transaction)} names an unregistered program")
             term = self._term_by_transaction[transaction] = self._terms[record.term]
         else:
             term = self._term_by_transaction[transaction]
@@ -444,13 +446,10 @@ class RoomsChecker:
         self._has_dated_events, request = True, events.recorded_requirements_of(record) or ANY
         if problem := date_rules.find_oversized_field(request):
             self._report_violation("limit", f"{format_transaction(transaction)} {problem}")
-        if problem := date_rules.find_malformed_dates(request):
-            request = Requirements(hours=request.hours, weeks=request.weeks)
-        else:
-            booking = CheckedBooking(request.hours, request.weeks, 0, {}, set(), request)
-            problem = date_rules.find_misstated_days(booking, None if term.dated is None else term.dated.calendar)
-        if problem:
+        if problem := date_rules.find_date_problem(request, None if term.dated is None else term.dated.calendar):
             self._report_violation("calendar", f"{format_transaction(transaction)} {problem}")
+            if date_rules.find_malformed_dates(request):  # the remaining checks cannot use such dates
+                request = Requirements(hours=request.hours, weeks=request.weeks)
         if request.schedule:
             self._dated_occupancy(term)
         return request

@@ -6,7 +6,9 @@ Each function returns a problem, worded to follow the name of the transaction, o
 from __future__ import annotations
 
 from datetime import date
-from typing import Final
+from functools import lru_cache
+from itertools import chain
+from typing import Any, Final
 
 from projections.rooms.audit.checked_booking import CheckedBooking
 from projections.rooms.audit.checked_calendar import ALL_WEEKS, DAY, SLOT_MINUTES, WEEK, CheckedCalendar, times_of
@@ -15,13 +17,32 @@ from projections.rooms.domain.requirements import Requirements
 _TEXT_LIMITS: Final = {"details": (8, 1_024), "origin": (32, 4_096)}
 """The maximum number of named texts in each field, and their total size in bytes."""
 
+_DATE_FIELDS: Final = slice(Requirements._fields.index("skips_breaks"), Requirements._fields.index("term_start") + 1)
+"""The fields of a request that say when it meets, besides `hours` and `weeks`."""
+
 
 def find_oversized_field(request: Requirements) -> str | None:
     for name, (count_max, bytes_max) in _TEXT_LIMITS.items():
         pairs = getattr(request, name)
-        if len(pairs) > count_max or sum(len(text.encode()) for pair in pairs for text in pair) > bytes_max:
+        if len(pairs) > count_max or len("".join(chain.from_iterable(pairs)).encode()) > bytes_max:
             return f"has more than {count_max} texts or {bytes_max} bytes in its {name}"
     return None
+
+
+def find_date_problem(request: Requirements, term_calendar: CheckedCalendar | None) -> str | None:
+    """Check a new request with `find_malformed_dates` and `find_misstated_days`."""
+    return _find_pattern_problem(request.hours, request.weeks, request[_DATE_FIELDS], term_calendar)
+
+
+@lru_cache(maxsize=1_024)  # the sections of a term share few meeting patterns
+def _find_pattern_problem(
+    hours: tuple[int, ...], weeks: int, date_values: tuple[Any, ...], term_calendar: CheckedCalendar | None
+) -> str | None:
+    date_fields = dict(zip(Requirements._fields[_DATE_FIELDS], date_values, strict=False))
+    request = Requirements(hours=hours, weeks=weeks, **date_fields)
+    if problem := find_malformed_dates(request):
+        return problem
+    return find_misstated_days(CheckedBooking(hours, weeks, 0, {}, set(), request), term_calendar)
 
 
 def find_malformed_dates(request: Requirements) -> str | None:

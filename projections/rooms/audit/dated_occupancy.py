@@ -6,7 +6,7 @@ It shares no code with the decisions. Sets of times are those of `checked_calend
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from datetime import date
 from typing import Any, Final
@@ -40,14 +40,28 @@ class DatedOccupancy:
     def add(self, transaction: Transaction, booking: CheckedBooking) -> None:
         self.bookings[transaction] = booking
         self._index_rooms(transaction)
-        for room, times in booking.rooms.items():
-            used_times = self._effective_times(booking, times)
+        for single_room in self._occupy_new_times(booking, {}):
+            self._check_rooms([single_room])
+
+    def _occupy_new_times(self, booking: CheckedBooking, old_use: Mapping[str, int]) -> Iterator[str]:
+        """Record the times that a booking has gained since `old_use`, and yield the single rooms that may collide.
+
+        Only those rooms need `_check_rooms`, which is slow because it reads all bookings of a room.
+        """
+        for room, times in self._use_of(booking).items():
+            new_times = times & ~old_use[room] if room in old_use else times
             for single_room in self._single_rooms_of(room):
-                occupied_times = self._occupied_times.get(single_room, EVERYTHING)
-                if used_times & occupied_times or used_times & self._closed_times.get(single_room, 0):
-                    self._check_rooms([single_room])
+                occupied_times, closed_times = (
+                    self._occupied_times.get(single_room),
+                    self._closed_times.get(single_room, 0),
+                )
+                if occupied_times is None or new_times & occupied_times or new_times & closed_times:
+                    yield single_room
                 else:
-                    self._occupied_times[single_room] = occupied_times | used_times
+                    self._occupied_times[single_room] = occupied_times | new_times
+
+    def _use_of(self, booking: CheckedBooking) -> dict[str, int]:
+        return {room: self._effective_times(booking, times) for room, times in booking.rooms.items()}
 
     def replace_catalog(
         self, names: Mapping[str, str], parts: Mapping[str, Sequence[str]], singles: Iterable[str]
@@ -145,22 +159,28 @@ class DatedOccupancy:
         scope = EVERYTHING if corrected.at is None else times_of_periods(corrected.at)
         if corrected.at is not None and not (corrected.at and all(map(any, corrected.at))):
             self._report_violation("calendar", "a correction is limited to an empty set of times")
-        unamended = dict(self._amend(events.Amended(*fields)) for fields in corrected.amendments)
+        unamended: dict[Transaction, CheckedBooking] = {}
+        old_uses: dict[Transaction, dict[str, int]] = {}
+        for fields in corrected.amendments:
+            transaction, old = self._amend(events.Amended(*fields))
+            unamended[transaction] = old
+            old_uses.setdefault(transaction, self._use_of(old))
         changes = defaultdict[Transaction, list[Any]](list)
         for faculty_id, request_id, *change in corrected.changes:
             changes[faculty_id, transaction_id_of(request_id)].append(change)
         for transaction, room_changes in changes.items():
+            old_uses.setdefault(transaction, self._use_of(self.bookings[transaction]))
             self._move(transaction, room_changes, scope, order)
         if corrected.at is not None and self.calendar is not None:
             for transaction, old in unamended.items():
                 problem = date_rules.find_changed_past(old, self.bookings[transaction], scope, self.calendar)
                 self._report_if_problem("past", transaction, problem)
-        closed_rooms = self._apply_closures(corrected, scope, order)
-        changed_transactions = {*unamended, *changes}
-        self._check_rooms(
-            {*closed_rooms, *(room for transaction in changed_transactions for room in self._index_rooms(transaction))}
-        )
-        return changed_transactions
+        rooms_to_check = set(self._apply_closures(corrected, scope, order))
+        for transaction, old_use in old_uses.items():
+            self._index_rooms(transaction)
+            rooms_to_check.update(self._occupy_new_times(self.bookings[transaction], old_use))
+        self._check_rooms(rooms_to_check)
+        return set(old_uses)
 
     def _amend(self, amended: events.Amended) -> tuple[Transaction, CheckedBooking]:
         """Apply an amendment, and return its transaction and the booking as it was before."""
@@ -222,13 +242,10 @@ class DatedOccupancy:
     def _single_rooms_of(self, room: str) -> Sequence[str]:
         return self.parts.get(room, (room,))
 
-    def _index_rooms(self, transaction: Transaction) -> list[str]:
-        singles = [
-            single_room for room in self.bookings[transaction].rooms for single_room in self._single_rooms_of(room)
-        ]
-        for single_room in singles:
-            self._transactions_by_room[single_room].add(transaction)
-        return singles
+    def _index_rooms(self, transaction: Transaction) -> None:
+        for room in self.bookings[transaction].rooms:
+            for single_room in self._single_rooms_of(room):
+                self._transactions_by_room[single_room].add(transaction)
 
     def _effective_times(self, booking: CheckedBooking, times: int) -> int:
         return times & (self._class_days if booking.skips_breaks else self._term_days)

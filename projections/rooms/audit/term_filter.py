@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
 from es.codec import Batch, LogEntry, new_tuple
 from projections.rooms import events
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.upcast import record_of
 
 SKIPPED: Final = "skipped"
@@ -65,7 +66,13 @@ class TermFilter:
         self.has_skipped_changes = False
         """Whether a skipped correction moved or amended a request."""
 
+    def skipped_ids(self) -> Iterator[str]:
+        """Yield the transaction ids of the skipped requests."""
+        return (transaction_id_of(request_id) for _, request_id in self._skipped_transactions)
+
     def apply(self, batch: Batch) -> Batch:
+        if not self._skipped_terms:
+            return batch
         entries = []
         for entry in batch.entries:
             if entry.application == events.NAME and self._is_skipped(entry):

@@ -12,6 +12,7 @@ from typing import Any, Final
 from projections.rooms.commands import Amendment
 from projections.rooms.decisions.field_validation import format_field_name, name_on_wire
 from projections.rooms.domain.date_scope import DateScope
+from projections.rooms.domain.instructors import amend_instructors, carry_instructors
 from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, spans_of, week_mask
 from projections.rooms.domain.periods import ALWAYS
@@ -42,11 +43,12 @@ from projections.rooms.domain.term_calendar import (
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
 _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))
-_UNTIMED_DEFAULTS: Final = {
-    name: getattr(ANY, name)
-    for name in ("seats", "earlier_seats", "needs", "wishes", "group", "also", "details", "origin", "name", "accounts")
-}
-"""The fields of `Requirements` that a change of meetings neither reads nor changes, with their defaults."""
+_UNTIMED_FIELDS: Final = (
+    "seats", "earlier_seats", "needs", "wishes", "group", "also", "details", "origin", "name", "accounts",
+    "assignments",
+)  # fmt: skip
+"""The fields of `Requirements` that do not affect a change of meetings."""
+_UNTIMED_DEFAULTS: Final = {name: getattr(ANY, name) for name in _UNTIMED_FIELDS}
 _NEVER_ENDS: Final = "9999-12-31"
 
 
@@ -70,19 +72,27 @@ def apply_amendment_or_cancel(
     edits = (amendment.cancels, amendment.dates, amendment.restores, any(name in values for name in _SERIES_FIELDS))
     if sum(map(bool, edits)) > 1:
         raise InvalidDates("an amendment can change the series, give new dates, cancel or restore, but only one")
+    if amendment.assignments is not None and amendment.accounts is None:
+        raise InvalidDates("assignments (docencia) need accounts (cuentas)")
+    if amendment.accounts is not None and amendment.dates and not amendment.assignments:
+        # The meetings may leave the scope, and must take their new instructors with them.
+        old = amend_instructors(old, amendment.accounts, amendment.assignments, scope, calendar)
     new = old
     if any(edits) or "skips_breaks" in values:
-        edit = amendment._replace(
-            faculty_id=0, transaction_id="", seats=None, details=None, origin=None, needs=None, name=None, accounts=None
-        )
+        untimed_values: dict[str, Any] = dict.fromkeys(values.keys() & _UNTIMED_FIELDS)
+        edit = amendment._replace(faculty_id=0, transaction_id="", **untimed_values)
         new = _with_changed_meetings(old._replace(**_UNTIMED_DEFAULTS), edit, scope, calendar)
-        new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_DEFAULTS})
+        new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_FIELDS})
+        if old.assignments:
+            new = carry_instructors(old, new, calendar)
+    if amendment.accounts is not None:
+        new = amend_instructors(new, amendment.accounts, amendment.assignments, scope, calendar)
     if amendment.seats is not None:
         new = _with_seats(new, amendment.seats, scope, calendar)
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
-    return new._replace(**{name: values[name] for name in ("origin", "needs", "name", "accounts") if name in values})
+    return new._replace(**{name: values[name] for name in ("origin", "needs", "name") if name in values})
 
 
 @lru_cache(maxsize=512)  # an import or its undo amends thousands of bookings, which have few distinct times

@@ -28,7 +28,7 @@ from projections.rooms.directory.events import (
     ImportStarted,
     SubjectBound,
 )
-from projections.rooms.directory.grants import LINK, TOKEN, Grant
+from projections.rooms.directory.grants import LINK, TOKEN, VISITOR_ROLE, Grant
 from projections.rooms.directory.people import Person
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.accounts import account_of
@@ -125,7 +125,8 @@ def _is_within_roles(directory: Directory, person: Person, role: str, command: A
             if grant.is_personal_feed:
                 return True  # `decide_directory_change` checks whose feed it is
             is_own = account_of(grant.creator) == person.account
-            return is_own and grant.kind == TOKEN and set(grant.principals) <= set(person.roles) - {REQUESTER_ROLE}
+            grantable = {*person.roles, VISITOR_ROLE} - {REQUESTER_ROLE}
+            return is_own and person.is_staff and grant.kind == TOKEN and grantable.issuperset(grant.principals)
         case GrantsRevoked():
             grants = [directory.grants[each] for each in change.grant_ids if each in directory.grants]
             return all(person.account in (account_of(grant.name), account_of(grant.creator)) for grant in grants)

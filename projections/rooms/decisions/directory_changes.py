@@ -21,8 +21,8 @@ from projections.rooms.directory.commands import (
     SUPERSEDED,
     ChangeDirectory,
 )
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL, POSITIONS_LEVEL
-from projections.rooms.directory.grants import FEED_REPLACED, GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL
+from projections.rooms.directory.grants import FEED_REPLACED, GRANTS_EVER_MAX, GRANTS_MAX, LINK, VISITOR_ROLE, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import PEOPLE_MAX, Person
 from projections.rooms.directory.state import Directory
@@ -33,7 +33,7 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_rules import OPERATOR_ROLE, OWNER_REMOVED, REQUESTER_ROLE, owner_of
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of, with_stamp
-from projections.rooms.events import Rejected, faculty_actor
+from projections.rooms.events import Rejected, faculty_actor, is_operator
 from projections.rooms.state.write_model import WriteModel
 
 
@@ -44,8 +44,11 @@ class _InvalidChange(Exception):
 def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
     """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
     transaction_id = command.transaction_id
-    if state.directory.format_level < required_level(type(command.change)):
+    has_titles = isinstance(command.change, events.ImportAnswersSaved) and bool(command.change.titles)
+    if state.directory.format_level < required_level(type(command.change), version=2 if has_titles else 1):
         return ReadResult(not_activated_result(transaction_id))
+    if isinstance(command.change, events.ErasureOrdered):
+        return _order_erasure(state.directory, command, command.change)
     try:
         revocations = _replace_personal_feed(state.directory, command)
         record = _build_change_event(state, quotas, command.change, now_us)
@@ -89,6 +92,8 @@ def _build_change_event(
         case events.CurrentTermChosen():
             _require_term_not_closed(state, change.term)
             return None if change.term == directory.current_term else change
+        case events.TimeZoneChosen():
+            return None if change.zone == directory.time_zone else change
         case events.ImportStarted():
             _require_term_not_closed(state, change.term)
             return _start_import(directory, change)
@@ -109,6 +114,22 @@ def _build_change_event(
             return change if directory.person(change.account).subject_hash else None
         case events.AllBindingsCleared():
             return change if any(person.subject_hash for person in directory.people.values()) else None
+        case events.ErasureOrdered():
+            raise AssertionError("an order has its own decision")
+
+
+def _order_erasure(directory: Directory, command: ChangeDirectory, order: events.ErasureOrdered) -> Decision:
+    """Decide an order. The receipt has its event number, also for a retry."""
+    transaction_id = command.transaction_id
+    if not is_operator(command.actor):
+        return ReadResult(invalid_result(transaction_id, commands.FORBIDDEN, "only an operator may order an erasure"))
+    if order.account not in directory.people or not directory.person(order.account).is_blocked:
+        return ReadResult(invalid_result(transaction_id, commands.CONFLICT, "the person is active; remove them first"))
+    success = Result(transaction_id, commands.ACCEPTED)
+    seq, names = directory.pending_erasures.get(order.account, (0, None))
+    if names == order.names:
+        return ReadResult(success, seq)
+    return Accepted((event_of(order, command.actor, request_id_of(transaction_id)),), success)
 
 
 def _find_or_admit_person(directory: Directory, account: str) -> Person:
@@ -152,6 +173,8 @@ def _bind_subject(directory: Directory, change: events.SubjectBound) -> events.S
 
 def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
     if REQUESTER_ROLE in grant.principals and directory.format_level < MOMENTS_LEVEL:
+        raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+    if VISITOR_ROLE in grant.principals and directory.format_level < SETTINGS_LEVEL:
         raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     if grant.id in directory.revoked:
         raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} was revoked; create a new one")

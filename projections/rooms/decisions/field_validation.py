@@ -7,12 +7,16 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache, partial
 from typing import Any, Final
 
+import msgpack
+
 from es.name_validation import NAME_RULE, find_name_error, is_name
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.accounts import is_account
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import (
     ACCOUNTS_MAX,
+    ASSIGNMENTS_BYTES_MAX,
+    ASSIGNMENTS_MAX,
     DATES_MAX,
     DETAILS_BYTES_MAX,
     DETAILS_MAX,
@@ -41,7 +45,14 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALL_WEEKS, PERIODS_MAX, Period
 from projections.rooms.domain.requested_dates import overlapping_meeting
-from projections.rooms.domain.requirements import FLAT_FIELDS, FURTHER_NAMES_MAX, DatedSpan, NamedTexts, Requirements
+from projections.rooms.domain.requirements import (
+    FLAT_FIELDS,
+    FURTHER_NAMES_MAX,
+    Assignments,
+    DatedSpan,
+    NamedTexts,
+    Requirements,
+)
 from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
 
 _ENGLISH: Final = {
@@ -73,6 +84,7 @@ _ENGLISH: Final = {
     "nombre": "name",
     "pauta": "series",
     "cuentas": "accounts",
+    "docencia": "assignments",
 }
 """The English name of each field whose wire name differs."""
 
@@ -94,6 +106,7 @@ _RULES: Final = {
     "calendario": f"must be at most {SCHEDULE_MAX} sorted meetings that do not overlap in any week",
     "pauta": f"must have at most {SERIES_BYTES_MAX} bytes; the booking has too many exceptions",
     "cuentas": f"must be at most {ACCOUNTS_MAX} full addresses in lower case, such as ana@example.edu",
+    "docencia": f"must be valid periods of full addresses in lower case, of at most {ASSIGNMENTS_BYTES_MAX} bytes",
     "canceladas": "must be dates such as 2026-08-31",
     "puestos_antes": f"must be ascending dates, each with a number from 0 to {SEATS_MAX}",
     "salones": _COUNT_RULE,
@@ -256,6 +269,14 @@ def _are_valid_accounts(accounts: Sequence[str]) -> bool:
     return len(accounts) <= ACCOUNTS_MAX and list(accounts) == sorted(set(accounts)) and all(map(is_account, accounts))
 
 
+def _are_valid_assignments(assignments: Assignments) -> bool:
+    return (
+        len(assignments) <= ASSIGNMENTS_MAX
+        and all(is_account(account) and Period(hours, weeks).is_valid for account, hours, weeks in assignments)
+        and len(msgpack.packb(assignments)) <= ASSIGNMENTS_BYTES_MAX
+    )
+
+
 def are_dated_spans(dates: Sequence[DatedSpan]) -> bool:
     """Return whether meetings that are listed by date are valid, and not too many."""
     return len(dates) <= DATES_MAX and all(
@@ -297,5 +318,6 @@ _LATER_FIELD_CHECKS: Final[dict[str, Callable[[Any], bool]]] = {
     "origin": partial(_are_valid_named_texts, count_max=ORIGIN_VALUES_MAX, bytes_max=ORIGIN_BYTES_MAX),
     "name": is_name,
     "accounts": _are_valid_accounts,
+    "assignments": _are_valid_assignments,
     "series": partial(_are_valid_named_texts, count_max=SERIES_PARTS_MAX, bytes_max=SERIES_BYTES_MAX),
 }

@@ -14,6 +14,7 @@ from projections.rooms.decisions.results import violation_result
 from projections.rooms.decisions.room_requests import find_outcome
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingEffect, effect_between
+from projections.rooms.domain.instructors import taught_meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.term_rules import (
     PAST_LOCKED,
@@ -34,12 +35,13 @@ def amends_own_class(state: WriteModel, command: Any, account: str) -> bool:
     if command.closes or command.reopens or command.closures or command.changes or command.dismisses:
         return False
     outcome = find_outcome(state, *command.amendments[0][:2])
-    return outcome is not None and account in outcome.fit.accounts
+    return outcome is not None and account in outcome.fit.instructors
 
 
 def decide_instructor_change(
     state: WriteModel,
     term: Term | None,
+    account: str,
     now: Moment,
     decide: Callable[[Any, int], Decision],
     command: CorrectPlacements,
@@ -59,6 +61,9 @@ def decide_instructor_change(
     if len(removed) != 1 or not _only_cancels(command, effect, str(removed[0].day)):
         reason = "an instructor may only cancel one future meeting at a time; ask the faculty for other changes"
         return refuse_command(command, FORBIDDEN, reason)
+    own_meetings = taught_meetings(before.requirements, account)
+    if any(when.times - own_meetings for _, when in effect.removed):
+        return refuse_command(command, FORBIDDEN, "this meeting has another instructor; ask the faculty to cancel it")
     if has_begun(removed[0], now):
         violation = RuleViolation(PAST_LOCKED, {"date": str(removed[0].day)})
         return ReadResult(violation_result(command.transaction_id, violation))

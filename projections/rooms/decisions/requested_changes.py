@@ -16,7 +16,7 @@ from projections.rooms.decisions.amendments import apply_amendment
 from projections.rooms.decisions.field_validation import bad_field_reason, bad_periods_reason, bad_requirements_field
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
@@ -172,7 +172,7 @@ def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
     if command.at is None:
         return scope
     # The exact form of a previewed amendment states its result instead of `cancels` or `dates`.
-    if not command.exact and not all(amendment.cancels or amendment.dates for amendment in command.amendments):
+    if not command.exact and not all(amendment.may_be_limited_to_hours for amendment in command.amendments):
         raise CorrectionRefused(
             commands.BAD_FIELD, "amendments (necesita) are limited by days (desde, hasta), not by cuando"
         )
@@ -282,6 +282,9 @@ class RequestedChanges:
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
+        names_instructors = amendment.accounts is not None or amendment.assignments is not None
+        if names_instructors and self._state.directory.format_level < SETTINGS_LEVEL:
+            requirements = self._with_undivided_instructors(requirements, amendment)
         if requirements.accounts and self._state.directory.format_level < POSITIONS_LEVEL:
             raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
         if not self._state.directory.is_active:  # older releases must be able to read the event
@@ -298,6 +301,13 @@ class RequestedChanges:
         if requirements != section.stored.fit:
             self.amendments.append(Amended.from_difference(section.key, section.stored.fit, requirements))
             self._count_event_bytes(self.amendments[-1])
+
+    def _with_undivided_instructors(self, requirements: Requirements, amendment: Amendment) -> Requirements:
+        """Give every meeting to an amendment's accounts, because the log's format level allows nothing else."""
+        is_for_some_hours = self._command.at is not None and amendment.values.keys() == {"accounts"}
+        if amendment.assignments is not None or (is_for_some_hours and not (self._command.exact or amendment.cancels)):
+            raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+        return requirements._replace(accounts=amendment.accounts or (), assignments=())
 
     def _count_event_bytes(self, part: tuple[object, ...]) -> None:
         """Count a part that the event must contain, so that an oversized one is refused before any room is sought."""

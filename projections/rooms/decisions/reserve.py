@@ -15,6 +15,7 @@ from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
 from projections.rooms import commands, events
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
+from projections.rooms.decisions import term_admission
 from projections.rooms.decisions.field_validation import (
     find_bad_field,
     is_text,
@@ -39,7 +40,7 @@ from projections.rooms.decisions.results import invalid_result as invalid_result
 from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.directory.events import ProgramAliased
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL, POSITIONS_LEVEL
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
@@ -176,6 +177,8 @@ def _decide_new_request(
     if command.fit is not None:
         if command.fit.accounts and state.directory.format_level < POSITIONS_LEVEL:
             return ReadResult(not_activated_result(command.transaction_id))
+        if command.fit.assignments and state.directory.format_level < SETTINGS_LEVEL:
+            return ReadResult(not_activated_result(command.transaction_id))
         sender_day = command.fit.since
         try:
             command = _with_resolved_dates(
@@ -185,12 +188,8 @@ def _decide_new_request(
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
     if command.checks and (mistake := find_likely_mistake(state, command, term)) is not None:
         return ReadResult(mistake)
-    # A term that an operator chose, or supplied the rooms for, need not be in the configuration.
-    is_configured = settings.terms is None or command.term in settings.terms
-    if not (is_configured or (term and term.is_listed) or command.term == state.directory.current_term):
-        suffix = "is not listed in the configuration (terms)"
-        unknown_reason = term_reason("the term (semester)", command.term, suffix, _sorted_terms(settings.terms))
-        return ReadResult(invalid_result(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))
+    if (term_refusal := _term_refusal_reason(state, settings, command.term, term)) is not None:
+        return ReadResult(invalid_result(command.transaction_id, commands.UNKNOWN_TERM, term_refusal))
     unsatisfiable = None
     if command.fit is not None and allocation_requirements(command.fit) is not None:
         unsatisfiable = _refuse_unsatisfiable(settings, command, command.fit, term)
@@ -204,6 +203,23 @@ def _decide_new_request(
     if unsatisfiable and term:
         return Accepted(_unsatisfiable_events(state, command, term, request_id), unsatisfiable)
     return _propose_or_deny(state, settings, command, request_id, now_us, sender_day)
+
+
+def _term_refusal_reason(state: WriteModel, settings: DecisionSettings, name: str, term: Term | None) -> str | None:
+    """Return why a term takes no new request, or None if it does."""
+    # A term that an operator chose, or supplied the rooms for, need not be in the configuration.
+    is_configured = settings.terms is None or name in settings.terms
+    if not (is_configured or (term and term.is_listed) or name == state.directory.current_term):
+        suffix = "is not listed in the configuration (terms)"
+        return term_reason("the term (semester)", name, suffix, _sorted_terms(settings.terms))
+    if not term_admission.has_real_rooms(state, settings.catalog):
+        return None  # trials and the reference load make up their terms
+    if term is None and name not in (settings.terms or ()):
+        similar_term = term_admission.find_similar_known_term(state, name, settings.calendars or ())
+        if similar_term is not None:
+            return term_admission.similar_term_reason(name, similar_term)
+    catalog = settings.catalog if term is None else term.catalog
+    return term_admission.sample_rooms_reason(state, name) if catalog.is_sample else None
 
 
 def _with_resolved_dates(command: Reserve, requirements: Requirements, calendar: TermCalendar | None) -> Reserve:

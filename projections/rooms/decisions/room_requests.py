@@ -60,7 +60,7 @@ from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 _MINUTE_MS: Final = 60_000
-_FIXED_FIELDS: Final = ("seats", "earlier_seats", "needs", "name", "details", "origin", "accounts")
+_FIXED_FIELDS: Final = ("seats", "earlier_seats", "needs", "name", "details", "origin", "accounts", "assignments")
 """The fields of an approved booking that an amendment could change, and that its requester may not."""
 
 
@@ -144,7 +144,7 @@ def _check_room_request(
         raise refusal(commands.NO_SUCH_ROOM, f"the term has no room {command.planned}")
     if catalog.bits[catalog.ids.index(room.id)] & ~catalog.rooms_open_to(command.faculty_id):
         raise refusal(commands.FORBIDDEN, f"room {room.id} is kept for other faculties; ask one of those")
-    if requirements.accounts:
+    if requirements.instructors:
         raise refusal(commands.FORBIDDEN, "a requester may not set accounts (cuentas); ask the faculty")
     if requirements.origin or requirements.group or requirements.also:
         raise refusal(commands.BAD_FIELD, "a request cannot be a section; leave out grupo, tambien and origen")

@@ -79,7 +79,7 @@ def decide_under_rules(
             return room_requests.decide_room_request(state, settings, term, caller.owner, now, command, now_us)
         if not room_requests.is_allowed_for_owner(state, command, caller.owner):
             if amends_own_class(state, command, caller.owner):
-                return decide_instructor_change(state, term, now, decide, command, now_us)
+                return decide_instructor_change(state, term, caller.owner, now, decide, command, now_us)
             return room_requests.refuse_requester(command)
     if term is None:  # a requester's repeated withdrawal
         return decide(command, now_us)

@@ -17,8 +17,8 @@ from projections.rooms.decisions.quotas import find_exceeded_term_quota
 from projections.rooms.decisions.reserve import DecisionSettings, bad_name_result, invalid_result, term_opening_events
 from projections.rooms.decisions.room_users import Collision, collisions, collisions_in_rooms
 from projections.rooms.decisions.scratch_occupancy import section_name
+from projections.rooms.decisions.term_admission import find_similar_known_term, similar_term_reason
 from projections.rooms.domain.meeting_times import format_time_of_day, weeks_in
-from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -84,13 +84,9 @@ def answer_before_term_change(
         suffix = "is not listed in the configuration (terms)"
         unknown_reason = term_reason("the term (semester)", name, suffix, sorted(settings.terms))
         return ReadResult(invalid_result(transaction_id, commands.UNKNOWN_TERM, unknown_reason))
-    known_terms = [*state.terms, *state.closed_terms, *(settings.calendars or ()), state.directory.current_term or ""]
-    is_configured = settings.terms is not None or name in known_terms
-    if not is_configured and (similar_term := find_similar_term(name, known_terms)):
-        reason = f"there is no term {name}; use {similar_term}, or open a separate term with `aulario term open`"
-        return ReadResult(
-            Result(transaction_id, commands.INVALID, commands.SIMILAR_NAME, truncate_reason(reason), known=similar_term)
-        )
+    if settings.terms is None and (similar_term := find_similar_known_term(state, name, settings.calendars or ())):
+        reason = similar_term_reason(name, similar_term)
+        return ReadResult(Result(transaction_id, commands.INVALID, commands.SIMILAR_NAME, reason, known=similar_term))
     is_new_list = settings.catalog.catalog_id not in state.catalogs
     refusal = find_exceeded_term_quota(state, settings.bounds, is_new_term=True, is_new_list=is_new_list)
     return None if refusal is None else Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple, get_args
 
-from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL, POSITIONS_LEVEL
+from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.event_declarations import event_type
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -68,6 +68,17 @@ class CurrentTermChosen(NamedTuple):
     term: str
 
 
+@event_type(levels=(SETTINGS_LEVEL,))
+class TimeZoneChosen(NamedTuple):
+    """The cluster's time zone has this IANA name from now on.
+
+    The primary adds `previous`, the zone in which it decided until now. It is empty if that zone has no name.
+    """
+
+    zone: str
+    previous: str = ""
+
+
 @event_type(older_lengths=(3,), levels=(DIRECTORY_LEVEL, MOMENTS_LEVEL))
 @added_fields("digest")
 class ImportStarted(NamedTuple):
@@ -82,18 +93,24 @@ class ImportStarted(NamedTuple):
     digest: str = ""
 
 
-@event_type(levels=(POSITIONS_LEVEL,))
+@event_type(older_lengths=(4,), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL))
+@added_fields("titles", "lists_exams")
 class ImportAnswersSaved(NamedTuple):
     """These faculties' lists with the header whose digest is `header` are read with these answers from now on.
 
     `columns` is as in `--columns`, and `meanings` has (column, value, meaning). If both are empty, nothing is kept.
     An empty meaning marks a value that is still unclear.
+
+    With `titles`, the answers also apply to similar lists, unless they differ in `lists_exams`. `columns` then has a
+    role for each title, which is empty if none was chosen, and `header` is the digest of the first such list.
     """
 
     header: str
     faculty_ids: tuple[int, ...]
     columns: str = ""
     meanings: tuple[tuple[str, str, str], ...] = ()
+    titles: tuple[str, ...] = ()
+    lists_exams: bool = False
 
 
 @event_type(levels=(MOMENTS_LEVEL,))
@@ -158,6 +175,18 @@ class AllBindingsCleared(NamedTuple):
     """Every account may be bound to another subject, as a new identity provider requires."""
 
 
+@event_type(levels=(SETTINGS_LEVEL,))
+class ErasureOrdered(NamedTuple):
+    """An operator ordered the erasure of a removed person. `RolesAssigned` or another order for the account cancels it.
+
+    `aulario erase` rewrites the stored event: it then has a pseudonym and no names, and `is_done` is set.
+    """
+
+    account: str
+    names: tuple[str, ...] = ()
+    is_done: bool = False
+
+
 @event_type(levels=(DIRECTORY_LEVEL,), is_attributed=False)
 class ProgramAliased(NamedTuple):
     """A faculty process chose the id `alias` for a program that the log knows as `program_id`."""
@@ -176,6 +205,7 @@ DirectoryChange = (
     | KeyRevoked
     | FacultiesAdded
     | CurrentTermChosen
+    | TimeZoneChosen
     | ImportStarted
     | ImportAnswersSaved
     | MailPositionSaved
@@ -184,6 +214,7 @@ DirectoryChange = (
     | SubjectBound
     | BindingCleared
     | AllBindingsCleared
+    | ErasureOrdered
 )
 DirectoryEvent = DirectoryChange | ProgramAliased
 

@@ -24,7 +24,13 @@ POSITIONS_LEVEL: Final = 3
 Also allows people's roles, instructors' accounts, personal feeds, `TermRulesSet` version 2 and the answers to imports.
 """
 
-NEWEST_LEVEL: Final = POSITIONS_LEVEL
+SETTINGS_LEVEL: Final = 4
+"""Makes the primary refuse keys that the log revokes.
+
+Also allows the time zone, import answers by column title, instructors of single meetings, visitors' tokens and erasure.
+"""
+
+NEWEST_LEVEL: Final = SETTINGS_LEVEL
 
 
 def require_known_level(level: int) -> None:

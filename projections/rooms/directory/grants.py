@@ -11,6 +11,9 @@ FEED: Final = "feed"
 PERSON: Final = "person"
 """The subject of a personal feed. Its name is the person's, as `term_rules.owner_of` gives it."""
 
+VISITOR_ROLE: Final = "visitor"
+"""The only principal of a token that reads the published timetable and nothing else."""
+
 FEED_REPLACED: Final = "replaced"
 """The reason for the revocation of a person's previous feed."""
 

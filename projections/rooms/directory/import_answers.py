@@ -10,6 +10,7 @@ from typing import Final
 from projections.rooms.directory.events import ImportAnswersSaved
 
 MEANINGS_MAX: Final = 800
+TITLES_MAX: Final = 2_000
 ANSWERS_BYTES_MAX: Final = 48_000
 """The size of one header's answers as JSON, so that they fit in one message and one event."""
 
@@ -17,7 +18,8 @@ HEADERS_PER_FACULTY_MAX: Final = 20
 
 
 def are_within_limits(record: ImportAnswersSaved) -> bool:
-    return len(record.meanings) <= MEANINGS_MAX and len(json.dumps(record)) <= ANSWERS_BYTES_MAX
+    has_few_items = len(record.meanings) <= MEANINGS_MAX and len(record.titles) <= TITLES_MAX
+    return has_few_items and len(json.dumps(record)) <= ANSWERS_BYTES_MAX
 
 
 def with_saved_answers(records: Sequence[ImportAnswersSaved], new: ImportAnswersSaved) -> list[ImportAnswersSaved]:

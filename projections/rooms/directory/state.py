@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from es.codec import Plain
 from projections.rooms.directory import events
+from projections.rooms.directory.erasure import PSEUDONYM_SUFFIX
 from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, POSITIONS_LEVEL, require_known_level
 from projections.rooms.directory.grants import FEED, LINK, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
@@ -34,6 +35,9 @@ class Directory:
         self.revoked_keys: set[tuple[str, str]] = set()
         self.faculties: dict[int, str] = {}
         self.current_term: str | None = None
+        self.time_zone: str | None = None
+        self.earlier_time_zones: list[tuple[int, str]] = []
+        """The event that ended each earlier zone, and the zone's name, oldest first."""
         self.latest_imports: dict[tuple[str, int], str] = {}
         """The id of the latest import, by term and faculty id."""
         self.superseded_imports: dict[str, None] = {}
@@ -47,6 +51,10 @@ class Directory:
         """The log time from which another web interface may take over the mail."""
         self.people: dict[str, Person] = {}
         """Everyone who ever had a role, a block or a binding, by account."""
+        self.pending_erasures: dict[str, tuple[int, tuple[str, ...]]] = {}
+        """The event number and names of each order that is neither done nor cancelled, by account."""
+        self.first_session_generation = 0
+        """The session generation of an unlisted person. An erasure makes its person unlisted, and so must raise it."""
 
     @property
     def is_active(self) -> bool:
@@ -57,10 +65,23 @@ class Directory:
     def allows_people(self) -> bool:
         return self.format_level >= POSITIONS_LEVEL
 
+    def time_zone_at(self, seq: int) -> str | None:
+        """Return the zone in which event `seq` was decided, or None if the log does not record it."""
+        for end_seq, zone in self.earlier_time_zones:
+            if seq < end_seq:
+                return zone or None
+        return self.time_zone
+
     def person(self, name: str) -> Person:
-        """Return the person with this address, in any case. An unlisted name has no roles, block or binding."""
+        """Return the person with this address, in any case. An unlisted name has no roles or binding."""
         account = account_of(name)
-        return self.people.get(account) or Person(account)
+        return self.people.get(account) or Person(
+            account, is_blocked=account.endswith(PSEUDONYM_SUFFIX), session_generation=self.first_session_generation
+        )
+
+    def list_pending_erasures(self) -> list[int]:
+        """Return the event numbers of the pending orders, oldest first."""
+        return sorted(seq for seq, _ in list(self.pending_erasures.values()))  # another thread may apply an event
 
     def find_blocked_holder(self, kind: str, name: str, creator: str) -> str:
         """Return the removed person who has the secret of a grant that is not logged yet, or ""."""
@@ -97,6 +118,9 @@ class Directory:
                 self.faculties.update(record.faculties)
             case events.CurrentTermChosen():
                 self.current_term = record.term
+            case events.TimeZoneChosen():
+                self.time_zone = record.zone
+                self.earlier_time_zones.append((seq, record.previous))
             case events.ImportStarted():
                 self._start_import(record)
             case events.ImportAnswersSaved():
@@ -108,6 +132,7 @@ class Directory:
                 self.program_aliases[record.faculty_id, record.alias] = record.program_id
             case events.RolesAssigned():
                 self._update_person(record.account, roles=tuple(record.roles), is_blocked=False)
+                self.pending_erasures.pop(record.account, None)
             case events.PersonRemoved():
                 self._update_person(record.account, roles=(), is_blocked=True, ends_sessions=True)
                 for grant in self.grants_ended_by(record):
@@ -119,6 +144,11 @@ class Directory:
             case events.AllBindingsCleared():
                 for account in self.people:
                     self._clear_binding(account)
+            case events.ErasureOrdered(is_done=True):
+                self.pending_erasures.pop(record.account, None)
+                self.first_session_generation += seq  # more than any person's generation can have risen
+            case events.ErasureOrdered():
+                self.pending_erasures[record.account] = seq, tuple(record.names)
 
     def grants_ended_by(self, removal: events.PersonRemoved) -> list[Grant]:
         ended = []
@@ -130,7 +160,7 @@ class Directory:
         return ended
 
     def _update_person(self, account: str, ends_sessions: bool = False, **fields: Any) -> None:
-        person = self.people.get(account) or Person(account)
+        person = self.people.get(account) or Person(account, session_generation=self.first_session_generation)
         self.people[account] = person._replace(session_generation=person.session_generation + ends_sessions, **fields)
 
     def _clear_binding(self, account: str) -> None:
@@ -199,8 +229,15 @@ class Directory:
         """Omit unused fields at the end, because servers compare the data's digest with that of older releases."""
         mail = tuple(self.mail_position or ()), self.mail_lease_end_us
         people = tuple(map(tuple, self.people.values()))
-        if self.import_answers:
-            return self.format_level, *mail, people, tuple(map(tuple, self.import_answers))
+        answers = tuple(map(tuple, self.import_answers))
+        zones = self.time_zone, tuple(self.earlier_time_zones)
+        if self.pending_erasures or self.first_session_generation:
+            erasures = tuple(self.pending_erasures.items()), self.first_session_generation
+            return self.format_level, *mail, people, answers, *zones, *erasures
+        if self.time_zone:
+            return self.format_level, *mail, people, answers, *zones
+        if answers:
+            return self.format_level, *mail, people, answers
         if people:
             return self.format_level, *mail, people
         if self.mail_position:
@@ -232,4 +269,8 @@ class Directory:
             directory.people = {fields[0]: Person(*fields) for fields in later_fields[3]}
         if len(later_fields) > 4:
             directory.import_answers = [events.ImportAnswersSaved(*fields) for fields in later_fields[4]]
+        if len(later_fields) > 5:
+            directory.time_zone, directory.earlier_time_zones = later_fields[5], list(later_fields[6])
+        if len(later_fields) > 7:
+            directory.pending_erasures, directory.first_session_generation = dict(later_fields[7]), later_fields[8]
         return directory

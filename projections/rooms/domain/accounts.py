@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection, Iterable
 from typing import Final
 
 ACCOUNT_CHARS_MAX: Final = 100
@@ -22,3 +23,15 @@ def account_of(name: str) -> str:
     if address.isascii() and is_account(address.lower()):
         return address.lower()
     return ""
+
+
+def is_within_domain(account: str, domain: str | None) -> bool:
+    """Return whether an account belongs to a domain or one of its subdomains."""
+    return domain is not None and account.endswith((f"@{domain.lower()}", f".{domain.lower()}"))
+
+
+def find_outside_accounts(accounts: Iterable[str], domains: Collection[str]) -> list[str]:
+    """Return the accounts that belong to none of the domains. If no domain is known, no account is outside."""
+    if not domains:
+        return []
+    return [account for account in accounts if not any(is_within_domain(account, domain) for domain in domains)]

@@ -9,15 +9,17 @@ from functools import lru_cache
 
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.instructors import reassigned_meetings
 from projections.rooms.domain.meeting_times import ALL_WEEKS, SLOT_MINUTES, SLOTS_A_DAY, spans_of
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.placements import unchanged_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 
 
 def altered_past_meetings(effect: BookingEffect, now: Moment) -> list[Occurrence]:
-    """Return the meetings that have ended by `now`, and that a change adds, removes or gives other rooms or students.
+    """Return the meetings that have ended by `now`, and that a change adds, removes or gives other rooms or people.
 
     Names and details do not count, and a booking without meeting times has no meetings.
     """
@@ -31,6 +33,11 @@ def altered_past_meetings(effect: BookingEffect, now: Moment) -> list[Occurrence
     if (old.seats, old.earlier_seats) != (new.seats, new.earlier_seats):
         ended = _ended_meetings(DatedTimes(Times.of(new.times), new.times, effect.calendar), new, now)
         meetings.update(meeting for meeting in ended if old.seats_on(meeting.day) != new.seats_on(meeting.day))
+    # Below format level 4, new accounts can only apply to every meeting.
+    if old.assignments != new.assignments or (new.assignments and old.accounts != new.accounts):
+        common_meetings = unchanged_meetings(old.times, new.times)
+        reassigned = DatedTimes(reassigned_meetings(old, new) & common_meetings, new.times, effect.calendar)
+        meetings.update(_ended_meetings(reassigned, new, now))
     return sorted(meetings)
 
 

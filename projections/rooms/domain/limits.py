@@ -39,6 +39,10 @@ DETAILS_BYTES_MAX: Final = 1_024
 ACCOUNTS_MAX: Final = 50
 """Maximum number of instructors' accounts of a booking."""
 
+ASSIGNMENTS_MAX: Final = 1_000
+ASSIGNMENTS_BYTES_MAX: Final = 24_576
+"""Maximum number of periods of a booking's instructors, and their total stored size."""
+
 ORIGIN_VALUES_MAX: Final = 32
 ORIGIN_BYTES_MAX: Final = 4_096
 """The same limits for the imported values that a request records."""

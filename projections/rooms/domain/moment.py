@@ -59,3 +59,12 @@ def clock_change_minutes(local_time: Callable[[int], datetime], now_us: int, min
 def log_time_in(zone: tzinfo | None, ts_us: int) -> datetime:
     """Convert a log time to `zone`, or to this machine's zone for None."""
     return datetime.fromtimestamp(ts_us // 1_000_000, UTC).astimezone(zone)
+
+
+def date_of(local_time: Callable[[int], datetime], ts_us: int) -> date:
+    return local_time(ts_us).date()
+
+
+def zone_name_of(time: datetime) -> str:
+    """Return the IANA name of a time's zone, or "" for a machine's own zone, which is only an offset."""
+    return getattr(time.tzinfo, "key", "UTC" if time.tzname() == "UTC" else "")

@@ -116,7 +116,7 @@ def find_renamed_rooms(before: Catalog, listed: Catalog, said: Iterable[tuple[st
     """Return the rooms that a new room list certainly renames, as a map from old to new ids.
 
     A rename is definite if the operator listed it in `said`, or if the ids differ only in a building-name prefix. The
-    importer adds that prefix when several buildings use the same room number (`nodes.imports.rooms`).
+    importer adds that prefix when several buildings use the same room number (`ops.lists.rooms`).
     """
     removed_rooms, added_rooms = _removed_and_added_rooms(before, listed)
     renames: dict[str, str] = {}

@@ -29,6 +29,8 @@ _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
 
 MEANS_LAB, MEANS_WEEKS, MEANS_TEXT = "lab", "weeks", "text"
+FIELD_BY_MEANING: Final = {MEANS_LAB: "rooms", MEANS_WEEKS: "dates"}
+"""The field of a row, as in `ImportedRequest.stated`, that each kind of meaning decides."""
 
 
 @added_fields("name", "room", "room_counts", later=[("accounts",), ("meanings", "sources")])
@@ -70,7 +72,18 @@ class Origin(NamedTuple):
         needs = short_digest("\n".join(sorted(requirements.needs)))
         details = tuple((name, short_digest(text)) for name, text in requirements.details if text)
         origin = Origin(stated_times(requirements), requirements.seats, needs, details)
-        return origin.with_accounts(requirements.accounts)
+        return origin.with_instructors(requirements)
+
+    def with_instructors(self, requirements: Requirements) -> Origin:
+        """Record the accounts and, in a second digest, their periods if there are any."""
+        origin = self.with_accounts(requirements.accounts)
+        if not requirements.assignments:
+            return origin
+        return origin._replace(accounts=f"{origin.accounts} {short_digest(repr(requirements.assignments))}")
+
+    def has_accounts(self, accounts: tuple[str, ...]) -> bool:
+        """Return whether the row named these accounts, whatever their meetings."""
+        return self.accounts.partition(" ")[0] == short_digest(" ".join(accounts))
 
     def with_accounts(self, accounts: tuple[str, ...]) -> Origin:
         return self._replace(accounts=short_digest(" ".join(accounts))) if accounts or self.accounts else self

@@ -8,6 +8,12 @@ from typing import Final
 
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.ended_meetings import meetings_ending_in
+from projections.rooms.domain.instructors import (
+    instructor_times,
+    reassigned_meetings,
+    replace_instructors,
+    with_instructors,
+)
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements, unchanged_meetings, whole_meetings
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date, spans_outside, spans_overlapping
@@ -50,11 +56,24 @@ def keep_ended_meetings(former: BookingState, current: BookingState, period: Tim
     return current._replace(requirements=requirements, placements=placements)
 
 
+def keep_past_instructors(target: BookingState, current: BookingState, period: Times) -> BookingState:
+    """Return the `target` state, but with the `current` instructors of the meetings that ended in `period`."""
+    wanted = target.requirements
+    if not period or not (kept := _ended(target, period) & reassigned_meetings(current.requirements, wanted)):
+        return target
+    times = replace_instructors(wanted, instructor_times(current.requirements), kept)
+    return target._replace(requirements=with_instructors(wanted, times, wanted.accounts))
+
+
 def without_changes_during(current: BookingState, earlier: BookingState, period: Times) -> BookingState:
     """Return the `current` state as if the meetings that ended in `period` had not changed since the `earlier` one.
 
     A late undo leaves such changes behind, and they must not prevent the undo of the change before it.
     """
+    now, then = current.requirements, earlier.requirements
+    has_other_periods = period and now.accounts == then.accounts and now.assignments != then.assignments
+    if has_other_periods and not (reassigned_meetings(then, now) & current.meetings) - _ended(current, period):
+        current = current._replace(requirements=now._replace(assignments=then.assignments))
     if not period or _record(current, _ended(current, period)) == _record(earlier, _ended(earlier, period)):
         return current
     others = earlier.meetings - _ended(earlier, period)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import date
+from itertools import compress
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from projections.rooms.domain.meeting_times import (
@@ -41,13 +43,25 @@ NamedTexts: TypeAlias = tuple[tuple[str, str], ...]
 DatedSpan: TypeAlias = tuple[str, int, int]
 """One meeting: its date as YYYY-MM-DD, and its start and end in minutes since midnight."""
 
+
+class InstructorPeriod(NamedTuple):
+    """A period in which an account teaches. As in `periods.Period`, the part that is left out is not restricted."""
+
+    account: str
+    hours: Hours = ()
+    weeks: Weeks = 0
+
+
+Assignments: TypeAlias = tuple[tuple[str, Hours, Weeks], ...]
+"""The stored form of some `InstructorPeriod`s."""
+
 _DATED_FIELDS: Final = (
     "details", "skips_breaks", "schedule", "since", "first", "last", "dates", "term_start", "cancelled",
     "earlier_seats", "origin",
 )  # fmt: skip
 
 
-@added_fields("also", later=[_DATED_FIELDS, ("name", "series"), ("accounts",)])
+@added_fields("also", later=[_DATED_FIELDS, ("name", "series"), ("accounts",), ("assignments",)])
 class Requirements(NamedTuple):
     """The requirements for each room of a request, and when the rooms are needed. Dates are YYYY-MM-DD.
 
@@ -65,7 +79,9 @@ class Requirements(NamedTuple):
     - `dates`: meetings given by date; in a series, those that were moved to another time
     - `term_start`: in a term without dates, the day from which the sender counted weeks
     - `origin`: the key and values of the list row that made the request; the servers only store it
-    - `accounts`: the instructors' accounts, sorted. They never affect allocation, and only staff may see them
+    - `accounts`: the instructors' accounts, sorted, without those who were replaced. They never affect allocation,
+      and only staff may see them
+    - `assignments`: the periods of each instructor who does not teach all meetings, or was replaced (`instructors`)
 
     The primary sets the others (`requested_dates`, `decisions.amendments`):
 
@@ -98,6 +114,7 @@ class Requirements(NamedTuple):
     name: str = ""
     series: NamedTexts = ()
     accounts: tuple[str, ...] = ()
+    assignments: Assignments = ()
 
     def __str__(self) -> str:
         """Describe the capacity and required labels, as in `40 seats and projector`; empty if there are none."""
@@ -106,16 +123,10 @@ class Requirements(NamedTuple):
 
     def to_message_fields(self) -> dict[str, Any]:
         """Return the non-empty fields as a dict, with times and dates formatted as in messages."""
-        fields = self._asdict() | {
-            "hours": hour_texts(self.hours),
-            "weeks": week_texts(self.weeks),
-            "details": dict(self.details),
-            "schedule": list(map(span_text, self.schedule)),
-            "dates": list(map(dated_span_text, self.dates)),
-            "origin": dict(self.origin),
-            "series": dict(self.series),
-        }
-        return {name: value for name, value in fields.items() if value}
+        fields = {}
+        for name, value in compress(zip(self._fields, self, strict=False), self):
+            fields[name] = _MESSAGE_FORMATS[name](value) if name in _MESSAGE_FORMATS else value
+        return fields
 
     def to_stored(self, shortest: int = 0) -> tuple[Any, ...]:
         """Return the form in which requirements are stored and hashed: the fields without trailing defaults.
@@ -147,14 +158,15 @@ class Requirements(NamedTuple):
         """The values that distinguish a retry from a different request.
 
         A retry may be sent on a later day or by another release, so `since`, `skips_breaks`, `details`, `origin` and
-        `accounts` are left out.
+        the instructors are left out.
         """
         return (*all_fields(self)[:FLAT_FIELDS], self.first, self.last, self.dates)
 
     @property
     def times(self) -> Hours:
         """The exact meetings: their weekly times combined with the term weeks in which each takes place."""
-        if len(self) <= FLAT_FIELDS or not (self.schedule or self.skips_breaks):
+        # A slice of `skips_breaks` and `schedule` is several times faster than the attributes of added fields.
+        if not any(self[_SKIPS_BREAKS_INDEX : _SKIPS_BREAKS_INDEX + 2]):
             return restrict_to_weeks(self.hours, self.weeks)
         if self.schedule or (self.hours and self.weeks):
             return hours_from_spans(
@@ -191,6 +203,13 @@ class Requirements(NamedTuple):
         """The names that also find the booking: a new displayed name, and those of cross-listed sections."""
         return (self.name, *self.also) if self.name else self.also
 
+    @property
+    def instructors(self) -> tuple[str, ...]:
+        """The accounts of all instructors, including those who were replaced."""
+        if not self.assignments:
+            return self.accounts
+        return tuple(sorted({*self.accounts, *(account for account, _, _ in self.assignments)}))
+
     def seats_on(self, day: date) -> int:
         """Return the enrollment on a date."""
         return next((seats for end_date, seats in self.earlier_seats if str(day) < end_date), self.seats)
@@ -204,6 +223,22 @@ OLDER_LENGTHS: Final = 0, 3, 5, 6, 7
 FLAT_FIELDS: Final = OLDER_LENGTHS[-1]
 """The number of fields that those events store one by one. Version 6 stores all further ones in one tuple."""
 
+_SKIPS_BREAKS_INDEX: Final = Requirements._fields.index("skips_breaks")
+
+_MESSAGE_FORMATS: Final[dict[str, Callable[[Any], Any]]] = {
+    "hours": hour_texts,
+    "weeks": week_texts,
+    "details": dict,
+    "schedule": lambda spans: list(map(span_text, spans)),
+    "dates": lambda meetings: list(map(dated_span_text, meetings)),
+    "origin": dict,
+    "series": dict,
+    "assignments": lambda assignments: [
+        {"account": account, "hours": hour_texts(hours), "weeks": week_texts(weeks)}
+        for account, hours, weeks in assignments
+    ],
+}
+
 _DEFAULTS: Final = all_fields(ANY)
 _STORED_LENGTHS: Final = [
     min((length for length in OLDER_LENGTHS if length >= end), default=end) for end in range(len(_DEFAULTS) + 1)
@@ -214,7 +249,7 @@ def allocation_requirements(requirements: Requirements | None) -> Requirements |
     """Return None for a request that has only details, accounts or an origin, which must not affect its rooms."""
     if requirements is None or requirements.hours or not requirements.has_extended_fields:
         return requirements
-    return None if requirements._replace(details=(), origin=(), accounts=()) == ANY else requirements
+    return None if requirements._replace(details=(), origin=(), accounts=(), assignments=()) == ANY else requirements
 
 
 def section_name(program: str, group: str | None) -> str:

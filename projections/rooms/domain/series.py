@@ -15,9 +15,11 @@ from itertools import product
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
     SLOTS_A_DAY,
     Hours,
     Span,
+    each_week,
     sorted_hours,
     spans_of,
     week_mask,
@@ -241,6 +243,38 @@ class Series:
         return [
             meeting for meeting in meetings if meeting in self.exceptions or self._overlaps_times(self.days, meeting)
         ]
+
+    def predecessors_in(self, old: Series) -> tuple[dict[Occurrence, Occurrence], dict[Occurrence, Occurrence]]:
+        """Return the meeting of `old` that each meeting continues: for the pattern, and for those that take place."""
+        regular: dict[Occurrence, Occurrence] = {}
+        for week in each_week(ALL_WEEKS) if self.pattern != old.pattern else ():
+            regular |= self._regular_predecessors(old, week)
+        old_meetings, originals = set(old.meetings), self.moved_meetings
+        actual: dict[Occurrence, Occurrence] = {}
+        for meeting in self.meetings:
+            if meeting in old_meetings:
+                actual[meeting] = meeting
+            elif meeting not in self.added:
+                original = originals.get(meeting, meeting)
+                old_original = regular.get(original, original)
+                actual[meeting] = old.exceptions.get(old_original) or old_original
+        # Meetings that are listed by date do not record what they replace.
+        pairs = pair_meetings(old_meetings.difference(actual.values()), self.added.difference(actual))
+        return regular, actual | {meeting: source for source, meeting in pairs.items()}
+
+    def _regular_predecessors(self, old: Series, week: int) -> dict[Occurrence, Occurrence]:
+        def in_week(spans: Iterable[Span]) -> list[Occurrence]:
+            return self.occurrences((start, end, weeks & week) for start, end, weeks in spans)
+
+        old_meetings, meetings = in_week(old.pattern), in_week(self.pattern)
+        sources = {meeting: source for source, meeting in pair_meetings(old_meetings, meetings).items()}
+        # New hours may begin in the middle of a week, whose meetings must be paired like those of later weeks.
+        usual_pairs = pair_meetings(in_week(spans_of(old.latest_hours)), in_week(spans_of(self.latest_hours)))
+        for source, meeting in usual_pairs.items():
+            if source in old_meetings and meeting in meetings and meeting not in old_meetings:
+                # If the old meeting has taken place too, the new one is more like next week's.
+                sources[meeting] = source._replace(day=source.day + timedelta(weeks=source in meetings))
+        return sources
 
     def with_days_added(self, days: Times) -> Series:
         """Extend the range by these whole days."""

@@ -32,20 +32,29 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
             size: [(end, defaults[end - length : size - length]) for end in released_lengths if end < size]
             for size in (*released_lengths, len(fields))
         }
+        # For each number of values that ends with an added field: the defaults that complete that field's group.
+        paddings = {
+            count: defaults[count - length : min(size for size in omissible if size >= count) - length]
+            for count in range(length + 1, len(fields) + 1)
+        }
 
         positions = {name: position for position, name in enumerate(fields)}
         required_count = len(fields) - len(tuple_type._field_defaults)
         optional_defaults = tuple(tuple_type._field_defaults.values())
 
         def without_trailing_defaults(cls: Any, values: tuple[Any, ...]) -> Any:
-            for end, omitted in omissible[len(values)]:
-                if values[end:] == omitted:
-                    return _new_tuple(cls, values[:end])
+            size = len(values)
+            if values[-1] == defaults[size - length - 1]:  # otherwise no group can be left out
+                for end, omitted in omissible[size]:
+                    if values[end:] == omitted:
+                        return _new_tuple(cls, values[:end])
             return _new_tuple(cls, values)
 
         @wraps(create)
         def _new(cls: Any, *values: Any, **keywords: Any) -> Any:
             count = len(values)
+            if not keywords and count in paddings and values[-1] != defaults[count - length - 1]:
+                return _new_tuple(cls, values + paddings[count])
             if keywords or not required_count <= count <= len(fields):
                 return without_trailing_defaults(cls, create(cls, *values, **keywords))
             if count <= length:

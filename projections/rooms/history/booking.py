@@ -17,7 +17,7 @@ from projections.rooms.domain.placements import Placements, selection_of
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
-from projections.rooms.history.columns import CONFIRMED, HELD, RELEASED, RESULTS, RequestColumns
+from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD, RELEASED, RESULTS, RequestColumns
 from projections.rooms.history.records import MoveRecord, RequestParameters, TermRoomHistory
 from projections.rooms.policies.base import RoomSelection
 
@@ -77,9 +77,13 @@ class Booking:
         return display_name(self.program, self.requirements)
 
     @property
-    def full_name(self) -> str:
+    def names(self) -> tuple[str, ...]:
         """The displayed name, followed by those of cross-listed sections."""
-        return " / ".join((self.name, *self.requirements.also))
+        return self.name, *self.requirements.also
+
+    @property
+    def full_name(self) -> str:
+        return " / ".join(self.names)
 
     @property
     def registered_names(self) -> tuple[str, ...]:
@@ -140,6 +144,15 @@ class Booking:
         return RELEASED if self.cancelled_seq else self.state
 
     @property
+    def is_restorable(self) -> bool:
+        """Whether it counts as released only because a correction, which can be undone, cancelled all its meetings."""
+        return self.state == CONFIRMED and bool(self.cancelled_seq)
+
+    @property
+    def decided_us(self) -> int:
+        return self.history.ts_us(self.number)
+
+    @property
     def is_pending_request(self) -> bool:
         return not self.answered_seq and bool(self.owner)
 
@@ -167,8 +180,7 @@ class Booking:
     @property
     def dismissed_seq(self) -> int:
         """The correction that dismissed its denial, or 0."""
-        seq = self.history.dismissed.get(self.row, 0)
-        return seq if seq <= self.seq else 0
+        return self.history.dismissal_seq_at(self.row, self.seq)
 
     @property
     def revision_seqs(self) -> list[int]:
@@ -184,7 +196,7 @@ class Booking:
     @property
     def is_undone(self) -> bool:
         """Whether an undo withdrew it, or the undo of an import dismissed it."""
-        return bool(self.ended_seq) and self.history.is_undone(self.row)
+        return bool(self.ended_seq) and self.history.is_undone(self.row, self.seq)
 
     @property
     def is_unsatisfiable(self) -> bool:
@@ -201,6 +213,11 @@ class Booking:
     @property
     def proposed_rooms(self) -> RoomSelection:
         return self.history.proposed_rooms(self.row)
+
+    @property
+    def proposed_room_ids(self) -> tuple[str, ...]:
+        classrooms, labs, mobile_labs = self.proposed_rooms
+        return self.term.catalog_at(self.seq).names((*classrooms, *mobile_labs, *labs))
 
     @property
     def rooms(self) -> RoomSelection:
@@ -256,6 +273,10 @@ class Booking:
 
     def step_at(self, seq: int) -> BookingStep:
         return BookingStep(self.at(seq - 1), self.at(seq))
+
+    def ending_step(self) -> BookingStep | None:
+        """Return the step in which it was released or its term was closed."""
+        return self.step_at(self.ended_seq) if self.state in (RELEASED, CLOSED) else None
 
     def timeline(self, *, with_term_changes: bool = False) -> list[BookingStep]:
         """Return a step for each event that concerned it, oldest first.

@@ -15,6 +15,7 @@ from datetime import date, tzinfo
 from itertools import chain
 from operator import itemgetter
 from typing import Any, Final
+from zoneinfo import ZoneInfo
 
 from es.codec import GENESIS_HASH, HASH_BYTES, Plain
 from es.log.base import EMPTY, LogHead
@@ -104,7 +105,7 @@ class RequestColumns:
         self.directory = Directory()
         self.rule_records = RuleRecords()
         self.zone: tzinfo | None = None
-        """The cluster's time zone, for events that record no moment. None is this machine's. A snapshot omits it."""
+        """The zone for events whose moment and zone are not logged. None is this machine's. A snapshot omits it."""
 
         # Columns with one entry per request, sorted by `decided`:
         self.decided = array("I")
@@ -150,6 +151,8 @@ class RequestColumns:
         """The rows of the denied requests that no room of their term could satisfy."""
         self.dismissed: dict[int, int] = {}
         """The event that dismissed a denied request, by row."""
+        self._undone_dismissals: dict[int, list[tuple[int, int]]] = {}
+        """The events that dismissed a request and that undid this, by row; see `dismissal_seq_at`."""
 
         self.attributions = InternedValues[Attribution]()
         self._attributed_seqs = array("I")
@@ -190,6 +193,7 @@ class RequestColumns:
             tuple(sorted(self.unsatisfiable)),
             tuple(self.dismissed.items()),
             tuple((row, tuple(reinstatements)) for row, reinstatements in self.reinstatements.items()),
+            tuple((row, tuple(seqs)) for row, seqs in self._undone_dismissals.items()),
         )
         other_values = (tuple(getattr(self, name).values) for name in _INTERNED)
         columns = (*_COLUMNS, *_MOMENT_COLUMNS) if self._moment_seqs else _COLUMNS
@@ -260,11 +264,11 @@ class RequestColumns:
                         self._index_accounts(row)
 
     def _has_accounts(self, term: str) -> bool:
-        return any((parameters.fit or ANY).accounts for _, parameters in self.wishes.parameters_of_term(term))
+        return any((parameters.fit or ANY).instructors for _, parameters in self.wishes.parameters_of_term(term))
 
     def _index_accounts(self, row: int, old_accounts: Iterable[str] = ()) -> None:
         parameters = self.parameters_of(row)
-        accounts = (parameters.fit or ANY).accounts
+        accounts = (parameters.fit or ANY).instructors
         index = self._rows_by_account.setdefault(parameters.term, {})
         for account in set(old_accounts).difference(accounts):
             index[account].remove(row)
@@ -275,7 +279,7 @@ class RequestColumns:
 
     def _restore_added_fields(self, later_fields: list[Any]) -> None:
         # Each layout only appends to its lists, so what an earlier one lacks stays empty.
-        releases, unsatisfiable, dismissed, reinstatements, *_ = chain(*later_fields[:1], [()] * 4)
+        releases, unsatisfiable, dismissed, reinstatements, undone, *_ = chain(*later_fields[:1], [()] * 5)
         self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
         self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
         self.rule_records = RuleRecords()
@@ -283,7 +287,8 @@ class RequestColumns:
             self.rule_records.restore(later_fields[2])
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
         self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
-        for row, seq in dismissed:
+        self._undone_dismissals = {row: list(seqs) for row, seqs in undone}
+        for row, seq in chain(dismissed, ((row, seq) for row, seqs in undone for seq, _ in seqs)):
             self._rows_by_correction[seq].add(row)
 
     def _restore_versions(self, versions: list[Any]) -> None:
@@ -380,6 +385,14 @@ class RequestColumns:
             return reinstatement.released_seq
         return self.ended[row] if self.ended[row] <= seq else 0
 
+    def dismissal_seq_at(self, row: int, seq: int) -> int:
+        """Return the correction because of which a denied request was dismissed after event `seq`, or 0."""
+        for dismissed_seq, undone_seq in self._undone_dismissals.get(row, ()):
+            if dismissed_seq <= seq < undone_seq:
+                return dismissed_seq
+        dismissed_seq = self.dismissed.get(row, 0)
+        return dismissed_seq if dismissed_seq <= seq else 0
+
     def dated_release_at(self, row: int, seq: int) -> events.Released | None:
         """Return the release that was in force after event `seq`, if it is one of `dated_releases`."""
         if reinstatement := self._reinstatement_after(row, seq):
@@ -470,12 +483,13 @@ class RequestColumns:
         """Return the primary's local time at event `seq` or, if the event does not record it, its log time."""
         index = bisect_right(self._moment_seqs, seq) - 1
         if index < 0 or self._moment_seqs[index] != seq:
-            return Moment.of(log_time_in(self.zone, self.ts_us(seq)))
+            logged_zone = self.directory.time_zone_at(seq)
+            return Moment.of(log_time_in(ZoneInfo(logged_zone) if logged_zone else self.zone, self.ts_us(seq)))
         return Moment(date.fromordinal(self._moment_days[index]), self._moment_minutes[index])
 
     def closing_moment(self, term: TermRoomHistory, seq: int) -> Moment | None:
-        """Return when a term was closed, or None if event `seq` precedes its final state."""
-        return None if term.closed_seq is None or seq < term.closed_seq - 1 else self.moment(term.closed_seq)
+        """Return when a term was closed, or None if it was still open after event `seq`."""
+        return None if term.closed_seq is None or seq < term.closed_seq else self.moment(term.closed_seq)
 
     def person(self, seq: int) -> str | None:
         """Return the name of the person or token that caused an event, if it was recorded."""
@@ -486,11 +500,12 @@ class RequestColumns:
     def people(self) -> set[str]:
         return {attribution.name for attribution in self.attributions.values if attribution.name}
 
-    def is_undone(self, row: int) -> bool:
-        """Return whether an undo withdrew a request, or the undo of an import dismissed it."""
-        if row in self.dated_releases and self.dated_releases[row].is_undo:
-            return bool(self.ended[row])
-        attribution = self.attribution(self.dismissed.get(row) or self.ended[row])
+    def is_undone(self, row: int, seq: int | None = None) -> bool:
+        """Return whether an undo had withdrawn a request, or the undo of an import dismissed it, by event `seq`."""
+        seq = self.seq if seq is None else seq
+        if (release := self.dated_release_at(row, seq)) is not None and release.is_undo:
+            return True
+        attribution = self.attribution(self.dismissal_seq_at(row, seq) or self.ending_seq_at(row, seq))
         return attribution is not None and bool(attribution.undone_import_id)
 
     def attributed_events(self) -> Iterator[tuple[int, Attribution]]:

@@ -9,7 +9,7 @@ from typing import Any, Final
 from es.codec import Batch, LogEntry
 from es.replication import events as kernel
 from projections.rooms import events
-from projections.rooms.directory.events import DirectoryEvent, FormatLevelRaised, public_fields
+from projections.rooms.directory.events import FormatLevelRaised, public_fields
 from projections.rooms.directory.format_levels import require_known_level
 from projections.rooms.domain.catalog import PLAIN_FIELDS, Catalog, CatalogRows, Room
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
@@ -70,15 +70,11 @@ class EventExporter:
             }
 
     def rows(self, batch: Batch, encode: Callable[[Any], str]) -> Iterator[Row]:
-        """Yield the events of the next batch as tuples, with each body encoded as JSON by `encode`.
-
-        This is faster than encoding the output of `export_batch`, because frequent events are formatted without
-        building a dict. Raises UnknownEvent.
-        """
+        """Yield the events of the next batch as tuples, using `encode` for the JSON body. Raises UnknownEvent."""
         self._advance_seq(batch)
         digest = batch.hash.hex()
         for entry in batch.entries:
-            body = self._body_json(entry, batch.ts_us, encode)
+            body = encode(self._event_body(entry, batch.ts_us))
             yield batch.first_seq + entry.offset, batch.epoch, batch.ts_us, entry.actor, entry.type, digest, body
 
     def skip(self, batch: Batch) -> None:
@@ -92,39 +88,14 @@ class EventExporter:
         assert batch.first_seq == self._next_seq, f"expected seq {self._next_seq}, not {batch.first_seq}"
         self._next_seq = batch.last_seq + 1
 
-    def _body_json(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
-        """Return an event's body as JSON text, formatting the frequent Reserved and Confirmed events directly."""
-        is_frequent = entry.type in (events.Reserved.__name__, events.Confirmed.__name__)
-        if entry.application != NAME or not is_frequent or has_suffix(entry.version):
-            return encode(self._event_body(entry, ts_us))
-        record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))
-        if isinstance(record, events.Confirmed):
-            return f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}}}'
-        assert isinstance(record, events.Reserved)
-        program = record.faculty_id, record.program_id
-        registered_name, asked_as = self._program_names_by_id[program], self._last_sent_names[program]
-        asked_as_json = "" if asked_as == registered_name else f'"asked_as": {encode(asked_as)}, '
-        term, catalog = self._name_and_catalog_by_term[record.term]
-        requirements, names = self._requirement_fields(record), catalog.names
-        requirements_json = f"{encode(requirements)[1:-1]}, " if requirements else ""
-        return (
-            f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}, '
-            f'"program_id": {record.program_id}, "program": {encode(registered_name)}, '
-            f'{asked_as_json}"term": {encode(term)}, '
-            f'"asked": {{"classrooms": {record.asked_classrooms}, "labs": {record.asked_labs}}}, '
-            f'"partial": {"true" if record.partial else "false"}, "policy": {encode(POLICY_NAMES[record.policy])}, '
-            f'{requirements_json}"classrooms": {_encode_name_list(encode, names(record.classrooms))}, '
-            f'"labs": {_encode_name_list(encode, names(record.labs))}, '
-            f'"mobile": {_encode_name_list(encode, names(record.mobile))}, '
-            f'"deadline": {ts_us + record.hold_ms * 1_000}}}'
-        )
-
     def _event_body(self, entry: LogEntry, ts_us: int) -> Any:
         if entry.application == kernel.APPLICATION:
             return _to_json_types(kernel.decode_event(entry)._asdict())
         if entry.application != NAME:
             return _to_json_types(entry.body)
         body = self._rooms_event_body(record_of(entry), entry.request_id, ts_us)
+        if not has_suffix(entry.version):
+            return body
         if (attribution := attribution_of(entry)) is not None:
             body["attribution"] = {name: value for name, value in attribution._asdict().items() if value}
         if (moment := moment_of(entry)) is not None:
@@ -134,19 +105,14 @@ class EventExporter:
         return body
 
     def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
-        if isinstance(record, DirectoryEvent):
-            if isinstance(record, FormatLevelRaised):
-                require_known_level(record.level)
-            return {name: _to_json_types(value) for name, value in public_fields(record).items()}
         match record:
             case events.Reserved():
-                return (
-                    self._request_fields(record, request_id)
-                    | self._requirement_fields(record)
-                    | self._proposal_fields(record, ts_us)
-                )
+                body = self._request_fields(record, request_id)
+                body |= self._requirement_fields(record)
+                body |= self._proposal_fields(record, ts_us)
+                return body
             case events.Confirmed() | events.Rejected() | events.Expired():
-                return {"transaction_id": transaction_id_of(request_id)} | record._asdict()
+                return {"transaction_id": transaction_id_of(request_id), "faculty_id": record.faculty_id}
             case events.Released() | events.Reinstated():
                 return _release_body(record, request_id)
             case events.Denied():
@@ -196,6 +162,9 @@ class EventExporter:
                 return record._asdict()
             case events.FacultyRegistered() | events.AlertRaised():
                 return record._asdict()
+            case FormatLevelRaised():
+                require_known_level(record.level)
+        return {name: _to_json_types(value) for name, value in public_fields(record).items()}
 
     def _correction_body(self, record: events.Corrected) -> Body:
         term, catalog = self._name_and_catalog_by_term[record.number]
@@ -246,8 +215,8 @@ class EventExporter:
         catalog = self._name_and_catalog_by_term[record.term][1]
         return {
             "classrooms": list(catalog.names(record.classrooms)),
-            "labs": list(catalog.names(record.labs)),
-            "mobile": list(catalog.names(record.mobile)),
+            "labs": list(catalog.names(record.labs)) if record.labs else [],
+            "mobile": list(catalog.names(record.mobile)) if record.mobile else [],
             "deadline": ts_us + record.hold_ms * 1_000,
         }
 
@@ -282,7 +251,7 @@ def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:
 
 def _amendment_body(amendment: events.Amended) -> Body:
     """Return an amendment's enrollment, hours and weeks, and each other field that changed. None clears a field."""
-    new_values = amendment.applied_to(ANY).to_message_fields()
+    new_values = amendment.applied_to(ANY).to_message_fields() if amendment.extra else {}
     return {
         "transaction_id": transaction_id_of(amendment.request_id),
         "faculty_id": amendment.faculty_id,
@@ -296,10 +265,6 @@ def _amendment_body(amendment: events.Amended) -> Body:
 @lru_cache(maxsize=1)  # most terms use the same catalog as the previous term
 def _room_bodies(catalog: Catalog) -> list[Body]:
     return [_room_body(room) for room in catalog.current_rooms]
-
-
-def _encode_name_list(encode: Callable[[Any], str], names: tuple[str, ...]) -> str:
-    return encode(names) if names else "[]"
 
 
 def _room_body(room: Room) -> Body:

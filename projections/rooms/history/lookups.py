@@ -7,7 +7,7 @@ from itertools import compress
 
 from es.name_validation import fold_for_search
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_rules import EVERYONE, TermRules
+from projections.rooms.domain.term_rules import REQUESTER_ROLE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED, DENIED, KINDS, NOTE, RESULTS
 from projections.rooms.history.occupants import RoomOccupants
@@ -95,11 +95,11 @@ class HistoryLookups(RoomOccupants):
         return [self.booking(row) for row in sorted(rows)]
 
     def teaches_in_open_term(self, account: str) -> bool:
-        """Return whether an account teaches a class, with or without a room, in a term that is open to everyone."""
+        """Return whether an account teaches a class, with or without a room, in a published term that is not closed."""
         for booking in self.bookings_of_instructor(account):
-            rules = self.rules(booking.term.name)
             needs_room = booking.state == DENIED and not booking.dismissed_seq
-            if (booking.state == CONFIRMED or needs_room) and rules is not None and rules.open_to == EVERYONE:
+            is_class = booking.state == CONFIRMED or needs_room or booking.past_placements
+            if is_class and self.is_published(booking.term.name):
                 return True
         return False
 
@@ -151,6 +151,9 @@ class HistoryLookups(RoomOccupants):
     def booking_of_event(self, seq: int) -> Booking | None:
         """Return the booking after an event of one request, or None for another event, such as a correction."""
         return Booking(self, self.subjects[seq - 1], seq) if self.kinds[seq - 1] else None
+
+    def is_by_requester(self, seq: int) -> bool:
+        return self.rule_records.role_at(seq) == REQUESTER_ROLE
 
     def steps_at(self, seq: int) -> list[BookingStep]:
         """Return the step of each booking that event `seq` names. An event of a whole term names none."""

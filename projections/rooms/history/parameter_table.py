@@ -7,7 +7,7 @@ Code that concerns one term should use `parameters_of_term` and `term_of`, which
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any, overload
 
 from es.codec import Plain
@@ -63,10 +63,6 @@ class ParameterTable(Sequence[RequestParameters]):
             if parameters is not None and parameters.fit is not None and parameters.fit.also:
                 yield index, parameters.fit.also
 
-    def has_term(self, term: str) -> bool:
-        """Return whether a term has any request."""
-        return term in self._indexes_by_term
-
     def intern(self, value: RequestParameters) -> int:
         """Return the index of a value, adding the value if it is new."""
         index = self._open_term_index_by_value.setdefault(value, len(self._decoded_parameters))
@@ -77,11 +73,6 @@ class ParameterTable(Sequence[RequestParameters]):
                 self._indexes_by_term[value.term] = array("I")
             self._indexes_by_term[value.term].append(index)
         return index
-
-    def intern_fields(self, make: Callable[..., RequestParameters], fields: Any) -> int:
-        """Return the index of `make(*fields)`, creating the value only if it is new."""
-        index = self._open_term_index_by_value.get(fields)
-        return self.intern(make(*fields)) if index is None else index
 
     def close_term(self, term: str) -> None:
         """Compress the parameters of a term that has been closed, and drop their objects."""

@@ -9,7 +9,7 @@ from array import array
 from collections.abc import Iterable
 from typing import Any, Final, TypeAlias
 
-from es.codec import Batch, LogEntry
+from es.codec import Batch, LogEntry, new_tuple
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
@@ -70,7 +70,7 @@ class RequestHistory(HistoryLookups):
     """The history of all requests and rooms, as a `Projection` (`es.log.snapshot`). Only `apply` modifies it."""
 
     name = "history"
-    layout = "4"
+    layout = "5"
 
     @classmethod
     def of(cls, batches: Iterable[Batch]) -> RequestHistory:
@@ -180,7 +180,7 @@ class RequestHistory(HistoryLookups):
         for row, seq in list(self.dismissed.items()):
             if (attribution := self.attribution(seq)) and attribution.import_id == import_id:
                 del self.dismissed[row]
-                self._rows_by_correction[seq].remove(row)
+                self._undone_dismissals.setdefault(row, []).append((seq, self.seq))
 
     def _apply_directory_event(self, record: DirectoryEvent) -> dict[str, Any]:
         """Apply an event and return its summary. It names the grants, because the directory forgets revoked ones."""
@@ -204,7 +204,7 @@ class RequestHistory(HistoryLookups):
         self.asker.append(self.askers.intern_fields(Requester, requester))
         requirements = events.recorded_requirements_of(record)
         parameters = term, classrooms, labs, partial, policy, hold_ms, requirements
-        self.wish.append(self.wishes.intern_fields(RequestParameters, parameters))
+        self.wish.append(self.wishes.intern(new_tuple(RequestParameters, parameters)))
         self._release_numbers.append(0)
         self._request_keys += request_id_key(request_id)
         if isinstance(request_id, str):
@@ -215,14 +215,16 @@ class RequestHistory(HistoryLookups):
         self._room_offsets.append(len(self._proposed_rooms) if is_held else 0)
         if is_held:
             self._active_row_by_transaction[faculty_id, request_id] = row
-            self._assign_rooms(row, record, self.terms[term])
+            self._assign_rooms(row, record, requirements or ANY, self.terms[term])
         elif record.code == NO_SUCH_ROOM:
             self.unsatisfiable.add(row)
-        if requirements is not None and requirements.accounts:
+        if requirements is not None and requirements.instructors:
             self._index_accounts(row)
         return row
 
-    def _assign_rooms(self, row: int, reserved_event: events.Reserved, term: TermRoomHistory) -> None:
+    def _assign_rooms(
+        self, row: int, reserved_event: events.Reserved, requirements: Requirements, term: TermRoomHistory
+    ) -> None:
         classrooms, labs, mobile_labs = reserved_event.classrooms, reserved_event.labs, reserved_event.mobile
         positions, proposal_marks = classrooms + labs + mobile_labs, term.given
         self._proposed_rooms.extend((len(classrooms), len(labs), len(mobile_labs), *positions))
@@ -232,7 +234,7 @@ class RequestHistory(HistoryLookups):
                 proposal_marks[position].append(mark)
             else:
                 proposal_marks[position] = array("I", (mark,))
-        if reserved_event.times:
+        if requirements.times:
             term.shared.update(positions)
 
     def _apply_outcome_event(self, entry: LogEntry, record: Any) -> int:
@@ -322,13 +324,13 @@ class RequestHistory(HistoryLookups):
     ) -> list[tuple[int, RoomReassignment]]:
         """Add a version of a request, and return the rooms that it leaves and gets."""
         old_placements = self.placements(row, self.seq)
-        old_accounts = (self.parameters_of(row).fit or ANY).accounts
+        old_accounts = (self.parameters_of(row).fit or ANY).instructors
         versions = self.versions.setdefault(row, [AllocationVersion(self.decided[row], self.wish[row], old_placements)])
         self.wish[row] = self.wishes.intern(
             self.parameters_of(row)._replace(fit=None if requirements == ANY else requirements)
         )
         versions.append(AllocationVersion(self.seq, self.wish[row], placements))
-        if requirements.accounts != old_accounts:
+        if requirements.instructors != old_accounts:
             self._index_accounts(row, old_accounts)
         self._rows_by_correction[self.seq].add(row)
         self.corrected[row] = {placement.room for placement in placements}

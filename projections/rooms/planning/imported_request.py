@@ -16,7 +16,8 @@ class ImportedRequest(NamedTuple):
     - `row_id`: the row's own id, such as a registration number; empty if it has none
     - `stated`: the fields that the list has a column for, among `seats`, `needs`, `wishes`, `rooms` (the numbers of
       classrooms and labs), `dates` (weeks or dates), `cross_listing`, `accounts` and `details.NAME`; None if that is
-      unknown. An empty cell states that there is no value, except for `seats`, where it means an unknown enrollment
+      unknown. An empty cell states that there is no value, except for `seats`, where it means an unknown enrollment.
+      See also `unstated_fields.WITHDRAWN`
     - `members`: for a cross-listed class, the faculty id and enrollment of each section, in the order of `names`
     - `room`: the room that the row names, if it needs only one. `keeps_room` means that it should get that room
     - `meanings`, `sources`: as in `Origin`

@@ -11,7 +11,8 @@ from typing import Final, NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.catalog import SEATS_MAX
-from projections.rooms.domain.date_scope import is_term_over
+from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import MEANS_WEEKS, Origin, short_digest, stated_times
 from projections.rooms.domain.periods import Times, union
@@ -43,12 +44,15 @@ from projections.rooms.planning.row_identity import RowIds
 from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
 from projections.rooms.planning.section_spelling import with_known_spellings
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking, released_bookings, term_bookings, used_keys
+from projections.rooms.planning.unstated_fields import kept_values, with_kept_meanings
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
 _ROW_ID_CHARS_MAX: Final = 64
 """A longer id is stored as a digest."""
+
+_INSTRUCTOR: Final = DETAILS + "instructor"
 
 
 class Conflict(StrEnum):
@@ -74,11 +78,19 @@ class Conflict(StrEnum):
     """The row names a new room that is taken or does not suit it."""
     TERM_OVER = "term_over"
     """The row would change meetings of a term that has ended, or book its ended meetings again."""
+    ACCOUNTS_UNKNOWN = "accounts_unknown"
+    """The row names another instructor but no account, so the former instructor's account would keep the class."""
 
     @property
     def can_be_overruled(self) -> bool:
         """Whether the user can let the list win."""
-        return self not in (Conflict.AMBIGUOUS, Conflict.FORBIDDEN, Conflict.ROOM_UNAVAILABLE, Conflict.TERM_OVER)
+        return self not in (
+            Conflict.AMBIGUOUS,
+            Conflict.FORBIDDEN,
+            Conflict.ROOM_UNAVAILABLE,
+            Conflict.TERM_OVER,
+            Conflict.ACCOUNTS_UNKNOWN,
+        )
 
 
 @added_fields("first_day")
@@ -206,7 +218,7 @@ class ListComparison:
                     request.room if request.keeps_room else "",
                     meanings=request.meanings,
                     sources=request.sources,
-                ).with_accounts(requirements.accounts)
+                ).with_instructors(requirements)
                 yield ListRow(index, request, request.names, origin)
 
     def _compare_untimed_row(self, request: ImportedRequest) -> RowComparison:
@@ -236,6 +248,8 @@ class ListComparison:
             for row, booking in zip(group_rows, group_bookings, strict=False):
                 changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
                 comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)
+                if not changes and not comparison.request.meanings and row.names == booking.names:
+                    comparison = RowComparison(row.request, booking)  # the list only lacks the meaning's column
                 self.rows[row.index] = self._check_permission(row, self._without_past_changes(row, comparison))
                 self._pairing.paired.add(booking)
 
@@ -272,11 +286,11 @@ class ListComparison:
         return self._options.adopts or row.index in self._options.overruled
 
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
+        row = _with_kept_values(row, replaced) if replaced else row
         replaces = tuple(booking.outcome.seq for booking in replaced)
         requirements, origin = row.request.fit or ANY, row.origin._replace(replaces=replaces)
         if replaced and not row.request.has_stated_field(ACCOUNTS):  # a list without accounts removes none
-            accounts = set(requirements.accounts).union(*(booking.outcome.fit.accounts for booking in replaced))
-            requirements = requirements._replace(accounts=tuple(sorted(accounts)))
+            requirements = self._merger.instructors.inherit(requirements, [each.outcome.fit for each in replaced])
             origin = origin.with_accounts(requirements.accounts)
         return _with_origin(row.request, requirements, origin)
 
@@ -339,6 +353,10 @@ class ListComparison:
         if HOURS in corrected and is_short_event(row.origin.times):  # a short course gets its dates and hours together
             corrected.add(DATES)
         conflicts = [] if self._list_overrides_booking(row) else [field for field in pending if field in corrected]
+        conflict = Conflict.CORRECTED
+        if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_former_accounts(row, booking):
+            conflict = conflict if conflicts else Conflict.ACCOUNTS_UNKNOWN
+            conflicts.append(_INSTRUCTOR)
         changes = list(merger.describe(row, booking, pending, conflicts))
         if (
             FACULTY in fields
@@ -351,12 +369,12 @@ class ListComparison:
             return self._report_conflict(row, Conflict.HAND_BOOKING, [booking], changes)
         applied = [field for field in pending if field not in conflicts]
         if merger.needs_new_request(row, booking, applied) and conflicts:
-            return self._report_conflict(row, Conflict.CORRECTED, [booking], changes)
+            return self._report_conflict(row, conflict, [booking], changes)
         imported = [field for field in fields if field not in conflicts]
         if not imported:
-            return self._report_conflict(row, Conflict.CORRECTED, [booking], changes)
+            return self._report_conflict(row, conflict, [booking], changes)
         comparison = self._change_booking(row, booking, imported, applied, changes)
-        return comparison._replace(conflict=Conflict.CORRECTED) if conflicts else comparison
+        return comparison._replace(conflict=conflict) if conflicts else comparison
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""
@@ -437,6 +455,7 @@ class ListComparison:
     def _compare_with_ended_request(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
         fields = self._merger.changed_fields(row, booking)
+        has_new_instructors = ACCOUNTS in fields and booking.outcome.ending == DENIED
         fields = [field for field in fields if field not in (ROOM, ACCOUNTS) and not field.startswith(DETAILS)]
         has_new_times = HOURS in fields or DATES in fields
         changes = list(self._merger.describe(row, booking, fields))
@@ -450,6 +469,11 @@ class ListComparison:
         is_dismissed = booking.outcome.seq in self._context.history.dismissed
         if is_dismissed and not fields:
             return RowComparison(row.request, booking)
+        if has_new_instructors and not fields and self._options.replaces is not False:
+            # A denied request cannot be amended, and its class still has meetings. The new one has the remaining ones.
+            first_day = date_scope(self._term.calendar, self._options.since).first
+            changes = list(self._merger.describe(row, booking, [ACCOUNTS]))
+            return RowComparison(self._new_request(row, [booking]), changes=changes, first_day=first_day)
         if not fields or (is_dismissed and not has_new_times):
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
@@ -603,7 +627,7 @@ class ListComparison:
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:
     """Return the booking that has a row's id but other times, if the row's meetings are all booked already.
 
-    An earlier release read the row differently (see `nodes.imports.courses.released_ids`), so it needs no further room.
+    An earlier release read the row differently (see `ops.lists.courses.released_ids`), so it needs no further room.
     """
     bookings = [booking for booking in (row.booking, *row.candidates) if booking and booking.is_active]
     if Times.of(row.origin.times.hours) - union(Times.of(booking.origin.times.hours) for booking in bookings):
@@ -612,6 +636,27 @@ def _booking_from_older_release(row: ListRow) -> TermBooking | None:
         if booking.request.key == row.request.key and booking.origin.times.hours != row.origin.times.hours:
             return booking
     return None
+
+
+def _keeps_former_accounts(row: ListRow, booking: TermBooking) -> bool:
+    """Return whether an import gave a booking an instructor and accounts, and its row has no readable accounts."""
+    had_both = bool(booking.origin.accounts) and "instructor" in dict(booking.outcome.fit.details)
+    return had_both and not row.request.has_stated_field(ACCOUNTS)
+
+
+def _with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
+    """Return a row with the values that its list does not state, and on which the bookings that it replaces agree."""
+    first, *others = (kept_values(row, booking) for booking in bookings)
+    values = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
+    if not others and row.names == bookings[0].names and not row.request.has_stated_field("seats"):
+        values["seats"] = bookings[0].outcome.fit.seats
+    counts = [values.pop(name, None) for name in ("classrooms", "labs")]
+    request = row.request._replace(fit=(row.request.fit or ANY)._replace(**values))
+    if None not in counts:
+        request = request._replace(classrooms=counts[0], labs=counts[1])
+    new = Origin.of(request.fit or ANY)
+    origin = row.origin._replace(times=new.times, seats=new.seats, needs=new.needs)
+    return ListRow(row.index, request, row.names, with_kept_meanings(origin, row, bookings[0]))
 
 
 def _with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:
@@ -638,18 +683,18 @@ def _merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> L
     requirements, first = lead.request.fit or ANY, booking.request.fit or ANY
     is_first = lead.names[0] == booking.names[0]
     accounts = {account for row in rows for account in (row.request.fit or ANY).accounts}
-    changes_accounts = True
+    instructors, changes_accounts = [row.request.fit or ANY for row in rows], True
     if {name for row in rows if row.request.has_stated_field(ACCOUNTS) for name in row.names} != set(booking.names):
         # The class does not record which section gave each account, so a part of its sections can only add some.
         changes_accounts = not accounts.issubset(booking.outcome.fit.accounts)
         accounts.update(booking.outcome.fit.accounts)
-    requirements = requirements._replace(
+        instructors.append(booking.outcome.fit)
+    requirements = with_instructors(requirements, combined_times(instructors), accounts)._replace(
         seats=seats,
         needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in (row.request.fit or ANY).needs)))),
         group=first.group,
         also=first.also,
         details=requirements.details if is_first else (),
-        accounts=tuple(sorted(accounts)),
     )
     stated = lead.request.stated
     if stated is not None:

@@ -296,7 +296,7 @@ class ImportPreview:
                 request.faculty_id,
                 self._dry_run.program_id(request.faculty_id, request.program),
                 # Equal demands must compare equal.
-                (request.fit or ANY)._replace(details=(), origin=(), accounts=()),
+                (request.fit or ANY)._replace(details=(), origin=(), accounts=(), assignments=()),
                 bool(request.labs),
             )
             for request in (preview.rows[index].wish for index in preview.sections)

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.meeting_times import Hours, hours_overlap
-from projections.rooms.domain.origin import MEANS_LAB, MEANS_WEEKS, Origin, stated_times
+from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -19,8 +19,10 @@ from projections.rooms.planning.row_dates import (
     was_rounded_to_weeks,
     with_new_times,
 )
+from projections.rooms.planning.row_instructors import RowInstructors
 from projections.rooms.planning.row_pairing import ListRow
 from projections.rooms.planning.term_bookings import TermBooking
+from projections.rooms.planning.unstated_fields import keeps_dates, states_field, with_kept_meanings
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state.term import Term
 
@@ -62,6 +64,7 @@ class RowMerger:
     ) -> None:
         self._term, self._effective_from, self._is_activated = term, since, is_activated
         self._completes_details, self._corrects_rounding = completes_details, corrects_rounding
+        self.instructors = RowInstructors(term.calendar, since)
 
     def is_unchanged(self, row: ListRow, booking: TermBooking) -> bool:
         return not self.changed_fields(row, booking)
@@ -116,8 +119,7 @@ class RowMerger:
             fields.append(SEATS)
         if new.times != old.times:
             fields += self._differing_times(self._row_times(row, booking, old.times), old.times, booking)
-        states_rooms = request.has_stated_field(ROOMS) or MEANS_LAB in (*new.meanings, *booking.origin.meanings)
-        if request.room_counts != room_counts and states_rooms:
+        if request.room_counts != room_counts and states_field(row, booking, ROOMS):
             fields.append(ROOMS)
         if new.needs != old.needs and request.has_stated_field(NEEDS):
             fields.append(NEEDS)
@@ -132,15 +134,11 @@ class RowMerger:
     def _row_times(self, row: ListRow, booking: TermBooking | None, old: Requirements) -> Requirements:
         """Return a row's times. If its list has no column for dates, the old ones still apply."""
         new = row.origin.times
-        if (
-            row.request.has_stated_field(DATES)
-            or (booking is not None and MEANS_WEEKS in booking.origin.meanings)
-            or new.weeks
-            or is_short_event(old)
-            or (old.dates and old.hours != new.hours)
-        ):
-            return new
-        return old._replace(hours=new.hours)
+        if booking is None:
+            has_own_dates = row.request.has_stated_field(DATES) or bool(new.weeks) or is_short_event(old)
+        else:
+            has_own_dates = not keeps_dates(row, booking)
+        return new if has_own_dates or (old.dates and old.hours != new.hours) else old._replace(hours=new.hours)
 
     def _differing_times(self, new: Requirements, old: Requirements, booking: TermBooking) -> list[str]:
         if not (_is_series(new) and _is_series(old)):
@@ -161,7 +159,9 @@ class RowMerger:
             fields.add(HOURS)
         if current.seats != imported.seats:
             fields.add(SEATS)
-        if current.accounts != imported.accounts:
+        # A substitute whose meetings are over is no longer a correction.
+        fit = booking.outcome.fit
+        if not (imported.has_accounts(fit.accounts) or imported.has_accounts(self.instructors.remaining(fit))):
             fields.add(ACCOUNTS)
         # Until features could be amended, an import recorded new ones only in the origin.
         is_amended = booking.outcome.fit.needs != (booking.request.fit or ANY).needs
@@ -180,11 +180,18 @@ class RowMerger:
         differing = self._differing_fields(row, booking, Origin.of(booking.outcome.fit))
         if DATES in differing and not _is_series(stated_times(booking.outcome.fit)):
             differing.append(HOURS)
+        if ACCOUNTS in differing and not self._changes_instructors(row, booking, fields):
+            differing.remove(ACCOUNTS)
         if row.names[0] != booking.displayed_name:
             differing.append(SECTIONS)
         if ROOM in fields and row.origin.room and self._current_rooms(booking) != (row.origin.room,):
             differing.append(ROOM)
         return [field for field in fields if field in differing or field == FACULTY]
+
+    def _changes_instructors(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
+        requirements = row.request.fit or ANY
+        adds_periods = bool(requirements.assignments) and (HOURS in fields or DATES in fields)
+        return adds_periods or self.instructors.differ(requirements, booking.outcome.fit)
 
     def _current_rooms(self, booking: TermBooking) -> tuple[str, ...]:
         return booking.rooms(self._term, self._effective_from)
@@ -235,7 +242,7 @@ class RowMerger:
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
         times = self.merged_times(row, old.times, fields, booking)
         is_short_class = is_short_event(times) and (old.is_beside_classes or not is_short_event(old.times))
-        return new._replace(
+        return with_kept_meanings(new, row, booking)._replace(
             times=times,
             seats=new.seats if SEATS in fields else old.seats,
             needs=new.needs if NEEDS in fields else old.needs,
@@ -251,13 +258,20 @@ class RowMerger:
 
     def amendment(self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin) -> Amendment:
         """Return the amendment that gives a booking these fields of its row, and a new origin."""
+        amendment = self._amendment_without_instructors(row, booking, fields, origin)
+        if ACCOUNTS not in fields:
+            return amendment
+        return self.instructors.add_to_amendment(amendment, row.request.fit or ANY, booking.outcome.fit)
+
+    def _amendment_without_instructors(
+        self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin
+    ) -> Amendment:
         current = booking.outcome.fit
         amendment = Amendment(
             *booking.request.key,
             seats=row.origin.seats if SEATS in fields else None,
             details=tuple(_row_details(row, fields)) or None,
             origin=origin.to_stored(),
-            accounts=(row.request.fit or ANY).accounts if ACCOUNTS in fields else None,
         )
         if SECTIONS in fields:
             amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
@@ -279,7 +293,7 @@ class RowMerger:
         requirements, current = row.request.fit or ANY, booking.outcome.fit
         times = self.merged_times(row, stated_times(current), fields, booking)
         details = dict(current.details) | dict(_row_details(row, fields))
-        return times._replace(
+        merged = times._replace(
             seats=requirements.seats if SEATS in fields else current.seats,
             needs=self._merge_required_features(row, booking, fields),
             wishes=requirements.wishes
@@ -287,10 +301,12 @@ class RowMerger:
             else requirements.wishes or current.wishes,
             group=requirements.group,
             also=requirements.also,
-            accounts=requirements.accounts if ACCOUNTS in fields else current.accounts,
             details=tuple(sorted(pair for pair in details.items() if pair[1])),
             term_start=requirements.term_start or current.term_start,
         )
+        if ACCOUNTS in fields:
+            return self.instructors.copy_from_row(requirements, merged)
+        return self.instructors.inherit(merged, [current])
 
     def describe(
         self, row: ListRow, booking: TermBooking, fields: Sequence[str], conflicts: Sequence[str] = ()
@@ -315,7 +331,9 @@ class RowMerger:
             yield FieldChange(NEEDS, current.needs, requirements.needs, NEEDS in conflicts)
         if ROOM in fields:
             yield FieldChange(ROOM, self._current_rooms(booking), (row.origin.room,), ROOM in conflicts)
-        if ACCOUNTS in fields:
+        if ACCOUNTS in fields and (current.assignments or requirements.assignments):
+            yield FieldChange(ACCOUNTS, current, self.instructors.resolve(requirements), ACCOUNTS in conflicts)
+        elif ACCOUNTS in fields:
             yield FieldChange(ACCOUNTS, current.accounts, requirements.accounts, ACCOUNTS in conflicts)
         for name, text in _row_details(row, fields):
             yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)

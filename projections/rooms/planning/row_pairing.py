@@ -10,7 +10,7 @@ from typing import Final, TypeAlias
 
 from projections.rooms.domain.meeting_times import hours_overlap, meetings
 from projections.rooms.domain.name_matching import course_key
-from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.origin import MEANS_WEEKS, Origin
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_meanings import (
     find_reinterpreted_groups,
@@ -21,6 +21,7 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import RowIds, has_become_exam_or_course, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
+from projections.rooms.planning.unstated_fields import keeps_dates, kept_values, states_field
 
 _CANDIDATES_MAX: Final = 50
 """A key that more bookings share, such as an id column with one value, identifies none of them."""
@@ -113,6 +114,7 @@ class RowPairing:
             self._pair_unambiguous_matches(bookings, _weekly_key, _has_become_exam_or_course)
             self._pair_remaining(bookings)
         self._pair_reinterpreted_at_other_hours(active)
+        self._pair_despite_unstated_fields(active)
         for bookings in (active, ended):
             self._pair_by_id(bookings, ids, includes_row_numbers=True)
             self._pair_by_other_names(bookings, ids)
@@ -133,6 +135,14 @@ class RowPairing:
                 if self._may_change(heirs[0], booking):
                     self._pair(heirs[0], booking)
                 return
+        active = [booking for booking in bookings if booking.is_active]
+        kept = {item for booking in active for item in kept_values(rows[0], booking).items()}
+        if len(kept) > len(dict(kept)):
+            # One request cannot keep, say, both a lecture's classroom and a lab.
+            self.paired.update(active)
+            for row in rows:
+                row.candidates = active
+            return
         names = {name for row in rows for name in row.names}
         for booking in bookings:
             # A cross-listed class keeps its room while the list omits one of its sections.
@@ -146,6 +156,21 @@ class RowPairing:
         unpaired = [each for each in self._unpaired_bookings(bookings) if each.origin.meanings in listed_meanings]
         for rows, group in find_reinterpreted_groups(self._rows, unpaired, lambda _row, _booking: True):
             self._pair_reinterpreted(rows, group)
+
+    def _pair_despite_unstated_fields(self, bookings: Sequence[TermBooking]) -> None:
+        """Pair a section's only open row with its only booking, whose lab or few weeks the list does not state."""
+        if not self.paired:  # a first file of lectures must not take over the labs
+            return
+        for rows, group in self._group_by_key(bookings, lambda item: (item.request.faculty_id, item.names)):
+            row, booking = rows[0], group[0]
+            is_same_kind = room_kind(row) == room_kind(booking) or not states_field(row, booking, "rooms")
+            # At other hours, a short booking beside classes may be the exam of a new class.
+            is_short_class = keeps_dates(row, booking) and (
+                MEANS_WEEKS in booking.origin.meanings or have_same_hours(row, booking)
+            )
+            is_match = is_same_kind and (is_short_class or _is_same_activity(row, booking))
+            if len(rows) == len(group) == 1 and is_match and self._may_change(row, booking):
+                self._pair(row, booking)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""

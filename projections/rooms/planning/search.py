@@ -127,11 +127,15 @@ class Search:
         """
         random, pending_sections = self._random, [section]
         dropped_sections: list[int] = []
+        last_evicted: Sequence[int] = ()
         for step in range(CHAIN_STEPS_MAX):
             index = floor(random() * len(pending_sections))
-            evicted_sections = self._place_and_evict(pending_sections[index], may_reject=step > 0)
+            section = pending_sections[index]
+            # The last step found no free room for the sections that it evicted, and nothing has changed since.
+            evicted_sections = self._place_and_evict(section, step > 0, section not in last_evicted)
             if evicted_sections is None:
                 continue
+            last_evicted = evicted_sections
             del pending_sections[index]
             for other in evicted_sections:
                 (pending_sections if protected >> other & 1 else dropped_sections).append(other)
@@ -139,14 +143,14 @@ class Search:
                 return dropped_sections
         return None
 
-    def _place_and_evict(self, section: int, *, may_reject: bool) -> Sequence[int] | None:
+    def _place_and_evict(self, section: int, may_reject: bool, may_have_free_room: bool) -> Sequence[int] | None:
         """Give a section a free or little used room, and return the evicted sections that find no free room.
 
         With `may_reject`, a step that leaves several sections without a room is usually undone, and None is returned.
         """
         assignment = self._assignment
         self._step_count += 1
-        if free_rooms := assignment.free_rooms(section):
+        if may_have_free_room and (free_rooms := assignment.free_rooms(section)):
             assignment.put(section, lowest_set_bit(free_rooms))
             return ()
 
@@ -177,9 +181,10 @@ class Search:
         assignment, random = self._assignment, self._random
         rooms = self._cached_room_positions(assignment.problem.candidates[section])
         best_room, fewest_blockers = NO_ROOM, len(assignment.rooms)
+        neighbors, users, room_count = assignment.problem.neighbors[section], assignment.users, len(rooms)
         for _ in range(ROOMS_SAMPLED):
-            room = rooms[floor(random() * len(rooms))]
-            blockers = assignment.blockers(section, room)
+            room = rooms[floor(random() * room_count)]
+            blockers = neighbors & users[room]
             count = blockers.bit_count()
             if count == 1:
                 return room, blockers.bit_length() - 1

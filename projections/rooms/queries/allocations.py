@@ -32,6 +32,7 @@ MOVED: Final = "moved"
 ADDED: Final = "added"
 RENAMED: Final = "renamed"
 AMENDED: Final = "amended"
+_UNPLACED: Final = "unplaced"
 
 
 @dataclass(slots=True)
@@ -139,7 +140,8 @@ class TermSummary(NamedTuple):
 class AllocationChange(NamedTuple):
     """The difference in one allocation's rooms between two events.
 
-    change          added or released (some or all rooms), moved, amended, renamed or closed (with its term)
+    change          added or released (some or all rooms), unplaced (some meetings lost a room that it keeps for later
+                    ones), moved, amended, renamed or closed (with its term)
     before, after   room ids, as the rooms were named at the time
     changed, ...    the log time in µs, sequence number, actor and reason of the last event that changed them
     since_seq       the last event after which it had the rooms `before`
@@ -363,6 +365,8 @@ class AllocationHistory:
         The change is attributed to the last step that did more than rename rooms.
         """
         old_version, new_version, day = steps[0][0], steps[-1][1], self._today
+        # During a gap at the end of the term, no later meeting shows that the class keeps its room.
+        is_unplaced = _classify_change(old_version, new_version) == _UNPLACED
         if day is not None and (old_version.placements or new_version.placements):
             if old_version.rooms is not NO_ROOMS and new_version.rooms is not NO_ROOMS:
                 day = first_affected_day(old_version, new_version, day)
@@ -371,7 +375,7 @@ class AllocationHistory:
         step = moves[-1] if moves else new_version.step
         return AllocationChange(
             allocation=self._build_allocation(booking),
-            change=_classify_change(old_version, new_version),
+            change=_UNPLACED if is_unplaced else _classify_change(old_version, new_version),
             before=old_version.names(),
             after=new_version.names(),
             changed=step.ts_us,
@@ -405,7 +409,8 @@ def _classify_change(old_version: RoomVersion, new_version: RoomVersion) -> str:
     if new_positions == old_positions and old_version.times() == new_version.times():
         return RENAMED
     if old_version.covers(new_version):
-        return RELEASED
+        keeps_rooms = new_positions == old_positions and new_version.last_weeks() == old_version.last_weeks()
+        return _UNPLACED if keeps_rooms else RELEASED
     if new_version.covers(old_version) and old_version.fit == new_version.fit:
         return ADDED
     return MOVED

@@ -97,7 +97,7 @@ class AllocationsFromExport:
                 allocation = self._active_allocations.pop(_transaction_key(body))
                 if body.get("by_import"):
                     self._released_by_import[_transaction_key(body)] = allocation
-                _end_allocation(allocation, RELEASED, event, body["reason"])
+                _end_allocation(allocation, RELEASED, event, body.get("reason"))
             case "Reinstated":
                 allocation = self._released_by_import.pop(_transaction_key(body))
                 self._active_allocations[_transaction_key(body)] = allocation
@@ -115,7 +115,7 @@ class AllocationsFromExport:
         for transaction in map(_transaction_key, body.get("amendments", ())):
             allocation = self._active_allocations[transaction]
             if self._placements_by_term[body["term"]].is_cancelled(transaction):
-                _end_allocation(allocation, RELEASED, event, body["reason"])
+                _end_allocation(allocation, RELEASED, event, body.get("reason"))
             else:
                 allocation.state = CONFIRMED
                 allocation.ended = allocation.ended_by = allocation.reason = None

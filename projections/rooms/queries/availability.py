@@ -63,13 +63,15 @@ class Availability:
         self = cls(term_history.catalog_at(seq), term_history.calendar_at(seq))
         occupancy = Occupancy(history, term_history, seq)
         for use in occupancy.other_uses:
-            (self._closed_rooms_by_times if use.holder is None else self._used_rooms_by_times)[use.times] |= (
-                use.rooms & self.catalog.every
-            )
+            times = use.times
+            if use.holder is not None and use.term == term:
+                times -= history.booking(use.holder.row).dropped_times
+            rooms_by_times = self._closed_rooms_by_times if use.holder is None else self._used_rooms_by_times
+            rooms_by_times[times] |= use.rooms & self.catalog.every
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
             booking = history.booking(row, seq)
-            times = booking.dated_times(booking.times_in(position) - booking.dropped_times).times
+            times = booking.dated_times(booking.times_in(position) - history.booking(row).dropped_times).times
             self._used_rooms_by_times[times] |= rooms
         for position, times in term_history.closures_at(seq).items():
             self._closed_rooms_by_times[times_within_term(self.calendar, times)] |= 1 << position

@@ -118,6 +118,9 @@ class DatedSchedule:
         }
         self._terms_by_day: dict[date, list[_TermSchedule]] = {}
 
+    def booking_of(self, meeting: ScheduledMeeting) -> Booking:
+        return self._history.booking_by_number(meeting.request)
+
     def covers(self, day: date) -> bool:
         """Return whether the term's rooms can be booked for a date."""
         return self.calendar is None or day in self.calendar
@@ -170,7 +173,7 @@ class _TermSchedule:
         self.seq = self._term.last_seq or history.seq
         self.catalog, self._calendar = self._term.catalog_at(self.seq), self._term.calendar_at(self.seq)
         self._requested_times = cache(partial(_requested_times_on, self._calendar))
-        self._closed_at = None if self._calendar is None else history.closing_moment(self._term, self.seq)
+        self._closed_at = None if self._calendar is None else history.closing_moment(self._term, history.seq)
 
     def was_open_at(self, day: date, minute: int) -> bool:
         """Return whether a meeting or closure that begins then took place. None does after the term was closed."""

@@ -114,7 +114,8 @@ class EventFilter:
     def _correctable_values(self, requirements: Requirements) -> tuple[object, ...]:
         """Return the values, other than rooms and times, that a correction can change for the selected meetings."""
         seats = requirements.seats if self._day is None else requirements.seats_on(self._day)
-        return seats, requirements.details, requirements.further_names, requirements.needs, requirements.accounts
+        instructors = requirements.accounts, requirements.assignments
+        return seats, requirements.details, requirements.further_names, requirements.needs, instructors
 
     def _times_by_room(self, booking: Booking) -> dict[int | None, Times]:
         """Return a request's times in each matching room. Without a room filter, None has all of its times."""

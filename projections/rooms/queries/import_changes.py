@@ -12,14 +12,19 @@ from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.partial_undo import keep_ended_meetings, without_changes_during
+from projections.rooms.domain.partial_undo import without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import DISMISSED, Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
-from projections.rooms.queries.undo import UndoRefused, build_reversal_to_state, state_in_current_term
+from projections.rooms.queries.undo import (
+    UndoRefused,
+    build_reversal_to_state,
+    state_in_current_term,
+    with_ended_meetings,
+)
 
 
 class UndoAction(StrEnum):
@@ -180,7 +185,7 @@ class _ImportReader:
         change, current = _build_change(UndoAction.REVERSE, booking), booking.to_state()
         former = state_in_current_term(booking.at(first_seq - 1))
         try:
-            target = keep_ended_meetings(former, current, self._period_since(booking, first_seq))
+            target = with_ended_meetings(booking, former, self._period_since(booking, first_seq))
         except InvalidDates:
             yield self._with_past(change._replace(obstacle=Obstacle.MEETINGS_ENDED), current, current, former)
             return

@@ -11,15 +11,16 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.effects import BookingEffect, effect_between
+from projections.rooms.domain.instructors import carry_instructors, handed_over_meetings, taught_meetings
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, owner_of
 from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
+from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RequestHistory
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
-from projections.rooms.queries.personal_bookings import is_shown_to_instructors
+from projections.rooms.queries.personal_bookings import PersonalBooking, is_shown_to_instructors, personal_step
 
 FACULTY_PREFIX: Final = "faculty:"
 OWNER_PREFIX: Final = "owner:"
@@ -30,16 +31,22 @@ REJECTED: Final = "rejected"
 EXPIRED: Final = "expired"
 CANCELLED: Final = "cancelled"
 CHANGED: Final = "changed"
+HANDED_OVER: Final = "handed_over"
 
 _CHANGE_EVENTS: Final = frozenset(("Corrected", "Released", "Reinstated", "TermClosed", "TermDated"))
 
 
 class Notice(NamedTuple):
-    """The news about one booking. `change` is the net change, and `causes` are the steps that others took."""
+    """The news about one booking. `change` is the net change, and `causes` are the steps that others took.
+
+    For an instructor, the steps have only their own meetings, and `gained` and `lost` are those that changed hands.
+    """
 
     kind: str
     change: BookingStep
     causes: list[BookingStep]
+    gained: Times = NEVER
+    lost: Times = NEVER
 
     @property
     def is_from_term_dates(self) -> bool:
@@ -59,11 +66,11 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
     now = history.moment(last_seq)
     notices: dict[str, list[Notice]] = {}
     for (recipient, _), causes in sorted(causes_by_booking.items()):
-        if (notice := _build_notice(causes, last_seq, now)) is None:
-            continue
-        name, booking, own_notices = recipient.removeprefix(OWNER_PREFIX), notice.change.after, [notice]
+        name, booking = recipient.removeprefix(OWNER_PREFIX), causes[0].after
         if recipient.startswith(OWNER_PREFIX) and name != booking.owner:
-            own_notices = _notices_for_instructor(name, notice, replacements[booking.confirmed_seq], now)
+            own_notices = _notices_for_instructor(history, name, causes, replacements[booking.confirmed_seq], last_seq)
+        else:
+            own_notices = list(filter(None, [_build_notice(causes, last_seq, now)]))
         if own_notices:
             notices.setdefault(recipient, []).extend(own_notices)
     return notices
@@ -78,8 +85,8 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
 
 
 def _replaced_classes(history: RequestHistory, seq: int) -> tuple[int, ...]:
-    """If event `seq` confirms an import's new booking for a changed row, return `Origin.replaces`."""
-    booking = history.booking_of_event(seq) if history.event_type(seq) == "Confirmed" else None
+    """If event `seq` confirms or denies an import's new request for a changed row, return `Origin.replaces`."""
+    booking = history.booking_of_event(seq) if history.event_type(seq) in ("Confirmed", "Denied") else None
     origin = None if booking is None else booking.origin
     return () if origin is None else origin.replaces
 
@@ -100,7 +107,7 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
         booking = step.after
         names = {booking.owner}
         if is_change and _concerns_instructors(history, step):
-            names.update(step.before.requirements.accounts)
+            names.update(step.before.requirements.instructors, booking.requirements.instructors)
         for name in names - {"", owner_of(step.person or "")}:
             yield f"{OWNER_PREFIX}{name}", step
         is_new_request = event_type == "Reserved" and booking.is_pending_request
@@ -108,6 +115,13 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
             is_change and booking.confirmed_seq and (is_operator(step.actor) or is_by_instructor(step))
         ):
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
+        # A changed row may need a new request, as that of a class without a room always does.
+        if len(replaced := _replaced_classes(history, seq)) == 1 and (former := history.booking_of_event(replaced[0])):
+            replacement = BookingStep(former.at(seq - 1), booking)
+            if _is_handover(history, replacement):
+                instructors = {*replacement.before.requirements.instructors, *booking.requirements.instructors}
+                for name in instructors - {owner_of(step.person or "")}:
+                    yield f"{OWNER_PREFIX}{name}", replacement
 
 
 def is_by_instructor(step: BookingStep) -> bool:
@@ -116,22 +130,52 @@ def is_by_instructor(step: BookingStep) -> bool:
 
 def _concerns_instructors(history: RequestHistory, step: BookingStep) -> bool:
     booking = step.before
-    if not (booking.requirements.accounts and booking.confirmed_seq):
+    if not ((booking.requirements.instructors or step.after.requirements.instructors) and booking.confirmed_seq):
         return False
     # An import may move a class that it has only just booked.
     is_first_import = step.import_id is not None and step.import_id == booking.step_at(booking.number).import_id
-    return is_shown_to_instructors(history, step) and not is_first_import
+    return (is_shown_to_instructors(history, step) or _is_handover(history, step)) and not is_first_import
 
 
-def _notices_for_instructor(account: str, notice: Notice, replacements: list[Booking], now: Moment) -> list[Notice]:
-    """Keep a notice only if it changes the meetings of a class that the account still teaches."""
-    notices = [notice]
+def _is_handover(history: RequestHistory, step: BookingStep) -> bool:
+    """Return whether some meetings of a published term get other instructors."""
+    old, new = step.before.requirements, step.after.requirements
+    # A list that gains a column of accounts tells its lecturers nothing new.
+    if not history.is_published(step.after.term.name, step.seq) or (step.import_id and not old.instructors):
+        return False
+    return bool(handed_over_meetings(old, new, step.after.calendar))
+
+
+def _notices_for_instructor(
+    history: RequestHistory, account: str, causes: list[BookingStep], replacements: list[Booking], last_seq: int
+) -> list[Notice]:
+    """Return the notices about an instructor's own meetings."""
+    now, own_causes = history.moment(last_seq), [personal_step(step, account) for step in causes]
+    change = BookingStep(own_causes[0].before, own_causes[0].after.at(last_seq))
+    if any(_is_handover(history, step) for step in causes):
+        gained, lost = _handed_over_to_and_from(account, change, now)
+        if gained or lost:
+            return [Notice(HANDED_OVER, change, own_causes, gained, lost)]
+    if change.before.row != change.after.row or (notice := _build_notice(own_causes, last_seq, now)) is None:
+        return []
+    own_causes = [step for step in own_causes if is_shown_to_instructors(history, step)]
+    notices = [notice._replace(causes=own_causes)] if own_causes else []
     # An import makes some changes by releasing a booking and making others. That does not cancel the class.
-    replacements = [booking for booking in replacements if booking.state == CONFIRMED]
-    if replacements:
-        notices = [Notice(CHANGED, BookingStep(notice.change.before, new), notice.causes) for new in replacements]
-    notices = [each for each in notices if account in each.change.after.requirements.accounts]
+    if notices and (replacements := [booking for booking in replacements if booking.state == CONFIRMED]):
+        changes = [BookingStep(change.before, PersonalBooking(new, account)) for new in replacements]
+        changes = [each for each in changes if account in each.after.requirements.instructors]
+        notices = [Notice(CHANGED, each, own_causes) for each in changes if each.after.to_state().meetings]
     return [each for each in notices if each.kind == CANCELLED or _changes_meetings(each.change, now)]
+
+
+def _handed_over_to_and_from(account: str, change: BookingStep, now: Moment) -> tuple[Times, Times]:
+    """Return the upcoming meetings that an instructor has taken over, and those that they no longer teach."""
+    before, after = change
+    state = Booking.to_state(after)  # with the meetings of all instructors
+    upcoming = without_ended_meetings(state._replace(released=NEVER) if after.state == DENIED else state, now).meetings
+    old = taught_meetings(carry_instructors(before.requirements, after.requirements, after.calendar), account)
+    new = taught_meetings(after.requirements, account)
+    return upcoming & (new - old), upcoming & (old - new)
 
 
 def _changes_meetings(change: BookingStep, now: Moment) -> bool:

@@ -1,4 +1,4 @@
-"""List what needs a decision in a term: sections that lack a room, have outgrown it or share it, and closed rooms."""
+"""List what needs a decision in a term: sections with a problem of rooms or people, and closed rooms."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from es.name_validation import fold_for_search
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.instructors import taught_meetings
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import times_by_enrollment
@@ -32,7 +33,8 @@ OVER_CAPACITY: Final = "over_capacity"
 CLOSED_ROOM: Final = "closed_room"
 COLLISION: Final = "room_in_other_term"
 """Older releases could give one room to two terms at once."""
-KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION)
+REMOVED_PERSON: Final = "removed_person"
+KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION, REMOVED_PERSON)
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
 """Imports derive their transaction ids as UUIDs of version 5."""
@@ -41,9 +43,9 @@ _IMPORT_US: Final = 10_000_000
 """Longer than an import takes between two meetings of a section, and shorter than it takes to edit a file."""
 
 
-@added_fields("granted", "is_unsatisfiable", "other_term", "other_name", later=[("free_rooms",)])
+@added_fields("granted", "is_unsatisfiable", "other_term", "other_name", later=[("free_rooms",), ("removed_account",)])
 class PendingSection(NamedTuple):
-    """A section that needs a room, a larger one, or one that no other term uses.
+    """A section that needs a room, a larger one, one that no other term uses, or a removed person's successor.
 
     fit                its requirements; if it is over capacity, with the largest enrollment at `when`
     when               the remaining meetings that this concerns
@@ -54,6 +56,7 @@ class PendingSection(NamedTuple):
     other_term         for a collision, the other term
     other_name         for a collision, the other section; empty if the other term has closed the room
     free_rooms         if it lacks rooms, suitable ones that are free for all its remaining meetings
+    removed_account    the removed person who teaches at `when`, or who asked for the room
     """
 
     kind: str
@@ -71,6 +74,7 @@ class PendingSection(NamedTuple):
     other_term: str = ""
     other_name: str = ""
     free_rooms: tuple[str, ...] = ()
+    removed_account: str = ""
 
 
 class PendingClosure(NamedTuple):
@@ -100,6 +104,7 @@ def pending_decisions(
     candidates = [_build_denied_section(history.booking(row)) for row in open_denials(history, term)]
     candidates += [_build_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
     candidates += _cross_term_collisions(history, term)
+    candidates += _sections_of_removed_people(history, term, today, minute)
     candidates += [
         pending_section
         for section in query.over_capacity_sections()
@@ -286,6 +291,25 @@ def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[Pendi
                 other_term=use.term,
                 other_name="" if use.holder is None else history.booking(use.holder.row).name,
             )
+
+
+def _sections_of_removed_people(
+    history: RequestHistory, term: str, today: date, minute: int
+) -> Iterator[PendingSection]:
+    """Yield a row for each booking in which a removed person still has a meeting."""
+    people = list(history.directory.people.values())  # a copy, because another thread may apply an event
+    for account in [person.account for person in people if person.is_blocked]:
+        bookings = history.bookings_of_instructor(account)
+        times_by_booking = {booking: taught_meetings(booking.requirements, account) for booking in bookings}
+        for booking in history.bookings_of_owner(account):
+            if not booking.requirements.accounts:  # otherwise it has been handed over
+                times_by_booking[booking] = Times.of(booking.hours)
+        for booking, times in times_by_booking.items():
+            if booking.term.name != term or booking.reported_state != CONFIRMED:
+                continue
+            when = booking.dated_times(times)
+            if when.calendar is None or any((day, end) > (today, minute) for day, _, end in when.occurrences()):
+                yield _pending_booking(REMOVED_PERSON, booking, when)._replace(removed_account=account)
 
 
 def _build_pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes) -> PendingSection:

@@ -1,24 +1,90 @@
-"""Internal: the bookings that a person asked for or teaches."""
+"""Internal: the bookings that a person asked for or teaches, and their meetings. Pages, feeds and mail use these."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.instructors import instructors_of, taught_meetings
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking, BookingStep
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.queries.pending_decisions import open_denials_among
 
 
-def personal_bookings(history: RequestHistory, account: str) -> list[Booking]:
+class PersonalBooking(Booking):
+    """A booking with only one person's meetings in `to_state`, and so in the effects of its steps.
+
+    They are all of its meetings if the person asked for it, and otherwise those that they teach.
+    """
+
+    __slots__ = ("account",)
+
+    def __init__(self, booking: Booking, account: str) -> None:
+        super().__init__(booking.history, booking.row, booking.seq)
+        self.account = account
+
+    def at(self, seq: int) -> PersonalBooking:
+        return PersonalBooking(super().at(seq), self.account)
+
+    @property
+    def times_of_others(self) -> Times:
+        """The meetings that are not this person's."""
+        requirements = self.requirements
+        if self.owner == self.account or (self.account in requirements.accounts and not requirements.assignments):
+            return NEVER
+        return ALWAYS - taught_meetings(requirements, self.account)
+
+    def is_own(self, meeting: Occurrence) -> bool:
+        """Return whether a meeting is this person's, or would be if it had not been cancelled."""
+        return self.account in (self.owner, *instructors_of(self.requirements, meeting, self.calendar))
+
+    def to_state(self) -> BookingState:
+        state = super().to_state()
+        if self.state == DENIED:  # the class still takes place, without a room
+            state = state._replace(released=NEVER)
+        others = self.times_of_others
+        return state._replace(released=state.released | others) if others else state
+
+    def own_meetings(self) -> list[Occurrence]:
+        """Return the person's meetings in order, with or without a room. A pending request has those it asks for."""
+        state = self.at(min(self.seq, self.term.last_seq or self.seq)).to_state()  # closing a term ends its bookings
+        return state.dated_times(state.meetings - self.dropped_times).occurrences()
+
+
+def personal_step(step: BookingStep, account: str) -> BookingStep:
+    return BookingStep(PersonalBooking(step.before, account), PersonalBooking(step.after, account))
+
+
+def personal_bookings(history: RequestHistory, account: str) -> list[PersonalBooking]:
     """Return a person's own requests, and their classes in published terms, in all states and oldest first."""
     bookings = {booking.number: booking for booking in history.bookings_of_owner(account)}
     for booking in history.bookings_of_instructor(account):
         if history.is_published(booking.term.name):
             bookings[booking.number] = booking
-    return [bookings[number] for number in sorted(bookings)]
+    return [PersonalBooking(bookings[number], account) for number in sorted(bookings)]
+
+
+def scheduled_among(history: RequestHistory, bookings: Iterable[PersonalBooking]) -> list[PersonalBooking]:
+    """Return the bookings that have meetings: those in force, released after they met, or still without a room."""
+    bookings = list(bookings)
+    # An import leaves ended and replaced requests behind, which were never a lecturer's classes.
+    open_denials = open_denials_among(history, bookings)
+    return [each for each in bookings if each.state == CONFIRMED or each.past_placements or each.row in open_denials]
 
 
 def is_shown_to_instructors(history: RequestHistory, step: BookingStep) -> bool:
     """Return whether a change and its reason may appear on an instructor's page and in their mail."""
     if not history.is_published(step.after.term.name, step.seq):
         return False
+    if step.kind != "Corrected":
+        return True
     # The reason for new accounts or details is written for staff, and is often about a colleague.
     before, after = step
-    return step.kind != "Corrected" or (before.hours, before.placements) != (after.hours, after.placements)
+    if (before.hours, before.placements) == (after.hours, after.placements):
+        return False
+    if not (before.requirements.assignments or after.requirements.assignments):
+        return True
+    effect = step.effect()
+    return bool(effect.removed or effect.added or effect.moved)

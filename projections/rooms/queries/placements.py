@@ -144,19 +144,21 @@ class PlacementQuery:
     def __init__(self, history: RequestHistory, term: str, seq: int | None = None) -> None:
         self._history, self._term = history, history.terms[term]
         self._seq = (self._term.last_seq or history.seq) if seq is None else seq
+        # A closed term's final state is that before its closing, but without the meetings after it.
+        self._known_seq = history.seq if seq is None else seq
         self._catalog = self._term.catalog_at(self._seq)
         self.calendar = self._term.calendar_at(self._seq)
 
     @cached_property
     def sections(self) -> Sequence[PlacedSection]:
         """All confirmed, unreleased requests in request order, including those that have lost all their rooms."""
-        return _confirmed_sections(self._history.bookings_in_rooms(self._term, at=self._seq))
+        return self._confirmed_sections(self._history.bookings_in_rooms(self._term, at=self._seq))
 
     @cached_property
     def released_sections(self) -> Sequence[PlacedSection]:
         """The released requests that keep the rooms of their past meetings, with only those meetings placed."""
         bookings = self._history.past_bookings(self._term.name, self._seq)
-        return sorted(map(_build_section, bookings), key=lambda section: section.request)
+        return sorted((_build_section(each, self._known_seq) for each in bookings), key=lambda section: section.request)
 
     def section(self, request: int, /) -> PlacedSection | None:
         """Return the section with this request number, or None if it is not confirmed in this term."""
@@ -183,7 +185,7 @@ class PlacementQuery:
     def over_capacity_sections(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
         bookings = self._history.oversized_bookings(self._term, self._seq)
-        unrevised = _confirmed_sections(booking for booking in bookings if not booking.revision_seqs)
+        unrevised = self._confirmed_sections(booking for booking in bookings if not booking.revision_seqs)
         candidates = [*self._corrected_sections, *unrevised]
         return sorted((section for section in candidates if section.over_capacity), key=lambda section: section.request)
 
@@ -250,7 +252,7 @@ class PlacementQuery:
         catalog, term = self._catalog, self._term
         room_mask = catalog.bits[catalog.ids.index(room)]
         rooms = {catalog.ids[position]: position for position, bits in enumerate(catalog.bits) if bits & room_mask}
-        sections = _confirmed_sections(self._history.bookings_in_rooms(term, rooms.values(), self._seq))
+        sections = self._confirmed_sections(self._history.bookings_in_rooms(term, rooms.values(), self._seq))
         sections += [
             section
             for section in self.released_sections
@@ -285,20 +287,19 @@ class PlacementQuery:
 
     @cached_property
     def _corrected_sections(self) -> Sequence[PlacedSection]:
-        return _confirmed_sections(self._history.revised_bookings(self._term.name, self._seq))
+        return self._confirmed_sections(self._history.revised_bookings(self._term.name, self._seq))
+
+    def _confirmed_sections(self, bookings: Iterable[Booking]) -> list[PlacedSection]:
+        return [_build_section(booking, self._known_seq) for booking in bookings if booking.state == CONFIRMED]
 
 
-def _confirmed_sections(bookings: Iterable[Booking]) -> list[PlacedSection]:
-    return [_build_section(booking) for booking in bookings if booking.state == CONFIRMED]
-
-
-def _build_section(booking: Booking) -> PlacedSection:
+def _build_section(booking: Booking, known_seq: int) -> PlacedSection:
     requirements, placements, revisions = booking.requirements, booking.placements, booking.revision_seqs
     hours, calendar, rooms = booking.hours, booking.calendar, booking.term.catalog_at(booking.seq).rooms
     unplaced = unplaced_times(placements, hours) if revisions else NEVER
     if booking.ended_seq:
         placements, unplaced = booking.past_placements, unplaced - booking.to_state().released
-    if dropped_times := booking.dropped_times:
+    if booking.term.closed_seq and (dropped_times := booking.at(known_seq).dropped_times):
         placements, unplaced = remaining_after_release(placements, dropped_times), unplaced - dropped_times
     room_placements, too_small = [], []
     for position, times, _ in placements:

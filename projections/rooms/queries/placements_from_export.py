@@ -147,6 +147,9 @@ _PARSERS: Final[Mapping[str, Callable[[Any], Any]]] = {
     "weeks": parse_week_ranges,
     "schedule": lambda texts: tuple(map(parse_span, texts)),
     "dates": lambda texts: tuple(map(parse_dated_span, texts)),
+    "assignments": lambda items: tuple(
+        (item["account"], parse_meeting_times(item["hours"]), parse_week_ranges(item["weeks"])) for item in items
+    ),
 }
 
 

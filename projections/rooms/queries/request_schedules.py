@@ -109,6 +109,13 @@ def schedule_of_booking(booking: Booking, today: date | None = None) -> Schedule
     )
 
 
+def room_ids_of(booking: Booking, today: date | None = None) -> tuple[str, ...]:
+    """Return a booking's current or last rooms; with `today`, those from then on."""
+    if not booking.revision_seqs:
+        return booking.proposed_room_ids
+    return tuple(room for room, _ in schedule_of_booking(booking, today).placements)
+
+
 def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacement]:
     """Return the rooms that a released request keeps for the meetings before its release."""
     booking = history.booking_by_number(request)
@@ -144,7 +151,8 @@ def bookings_of(
     """
     term_history = history.terms[term]
     seq, bookings = term_history.last_seq or history.seq, defaultdict[str, list[BookedTimes]](list)
-    for holder, dated_times in occupants(history, term_history, seq, rooms, today=today, with_past=with_past):
+    uses = occupants(history, term_history, seq, rooms, today=today, with_past=with_past, until_closing=True)
+    for holder, dated_times in uses:
         room = term_history.catalog.rooms[holder.position]
         for single_room in room.parts or (room.id,):
             bookings[single_room].append(BookedTimes(history.booking(holder.row).number, dated_times))

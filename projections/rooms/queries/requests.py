@@ -12,14 +12,14 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import (
-    CLOSED,
     DENIED,
     EXPIRED,
     REJECTED,
     RELEASED,
     RequestHistory,
 )
-from projections.rooms.queries.request_schedules import schedule_of_booking
+from projections.rooms.queries.request_schedules import room_ids_of
+from projections.rooms.queries.visibility import UNRESTRICTED, Reader
 
 
 class EventTime(NamedTuple):
@@ -138,6 +138,48 @@ def contains_text(
     return any(search_text in fold_for_search(text) for text in texts)
 
 
+def search_bookings(
+    history: RequestHistory,
+    *,
+    faculty_ids: Collection[int] | None = None,
+    program: str | None = None,
+    term: str | None = None,
+    results: Collection[str] | None = None,
+    before: int | None = None,
+    limit: int = 50,
+    text: str | None = None,
+    among: Iterable[Booking] | None = None,
+    reader: Reader = UNRESTRICTED,
+) -> list[Booking]:
+    """Return up to `limit` matching requests as `reader` sees them, newest first.
+
+    program   a substring of the registered, displayed or a cross-listed name, ignoring case and accents
+    text      the same, or a substring of any detail
+    before    only requests with a smaller number
+    among     only these bookings
+    """
+    wanted_name, wanted_text = fold_for_search(program or ""), fold_for_search(text or "")
+
+    def matches(booking: Booking) -> bool:
+        if faculty_ids is not None and booking.faculty_id not in faculty_ids:
+            return False
+        programs = {booking.sent_program, booking.program}
+        if wanted_name and not contains_text(wanted_name, programs, booking.requirements, in_details=False):
+            return False
+        return not wanted_text or contains_text(wanted_text, programs, reader.view(booking).requirements)
+
+    def is_in_scope(booking: Booking) -> bool:
+        has_result = results is None or booking.reported_state in results
+        return has_result and term in (None, booking.term.name) and (before is None or booking.number < before)
+
+    if among is None:
+        bookings = history.search(matches, term, results, before)
+    else:
+        newest_first = sorted(filter(is_in_scope, among), key=lambda booking: -booking.number)
+        bookings = filter(matches, newest_first)
+    return list(map(reader.view, islice(bookings, limit)))
+
+
 class RequestQuery:
     """Look up and search request lifecycles in a `RequestHistory`."""
 
@@ -171,43 +213,24 @@ class RequestQuery:
         today: date | None = None,
         among: Iterable[Booking] | None = None,
     ) -> Sequence[RequestLifecycle]:
-        """Return up to `limit` matching requests, newest first.
-
-        program   a substring of the registered, displayed or a cross-listed name, ignoring case and accents
-        text      the same, or a substring of any detail
-        before    only requests with a smaller number
-        among     only these bookings
-        """
-        wanted_name, wanted_text = fold_for_search(program or ""), fold_for_search(text or "")
-
-        def matches(booking: Booking) -> bool:
-            if faculty_ids is not None and booking.faculty_id not in faculty_ids:
-                return False
-            programs = {booking.sent_program, booking.program}
-            if wanted_name and not contains_text(wanted_name, programs, booking.requirements, in_details=False):
-                return False
-            return not wanted_text or contains_text(wanted_text, programs, booking.requirements)
-
-        def is_in_scope(booking: Booking) -> bool:
-            has_result = results is None or booking.reported_state in results
-            return has_result and term in (None, booking.term.name) and (before is None or booking.number < before)
-
-        if among is None:
-            bookings = self._history.search(matches, term, results, before)
-        else:
-            newest_first = sorted(filter(is_in_scope, among), key=lambda booking: -booking.number)
-            bookings = filter(matches, newest_first)
-        return [self._build_lifecycle(booking, today) for booking in islice(bookings, limit)]
+        """Return the lifecycles of the bookings that `search_bookings` finds."""
+        bookings = search_bookings(
+            self._history,
+            faculty_ids=faculty_ids,
+            program=program,
+            term=term,
+            results=results,
+            before=before,
+            limit=limit,
+            text=text,
+            among=among,
+        )
+        return [self._build_lifecycle(booking, today) for booking in bookings]
 
     def _build_lifecycle(self, booking: Booking, today: date | None) -> RequestLifecycle:
         parameters, names, state = booking.parameters, booking.term.catalog.names, booking.state
         classrooms, labs, mobile_labs = map(names, booking.proposed_rooms)
-        end_event = now = None
-        if state in (RELEASED, CLOSED):
-            end = booking.step_at(booking.ended_seq)
-            end_event = EndEvent(end.seq, end.ts_us, end.actor, end.reason)
-        if booking.revision_seqs:
-            now = tuple(room for room, _ in schedule_of_booking(booking, today).placements)
+        end = booking.ending_step()
         is_answered = booking.confirmed_seq or state in (REJECTED, EXPIRED)
         return RequestLifecycle(
             number=booking.number,
@@ -228,9 +251,9 @@ class RequestQuery:
             decided=self._event_time(booking.number),
             deadline_us=None if state == DENIED else booking.deadline_us,
             answered=self._event_time(booking.answered_seq) if is_answered else None,
-            ended=end_event,
+            ended=None if end is None else EndEvent(end.seq, end.ts_us, end.actor, end.reason),
             fit=parameters.fit,
-            now=now,
+            now=room_ids_of(booking, today) if booking.revision_seqs else None,
             corrections=list(_corrections(booking)) if booking.revision_seqs else (),
         )
 

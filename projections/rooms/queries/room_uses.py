@@ -57,20 +57,28 @@ def occupants(
     *,
     today: date | None = None,
     with_past: bool = False,
+    until_closing: bool = False,
 ) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:
-    """Yield `RequestHistory.room_occupants` with their times, and with `with_past` also `past_occupants`."""
-    calendar = term.calendar_at(seq)
-    for holder in history.room_occupants(term, seq, rooms):
-        dated_times = occupant_times(history, holder, seq, calendar, today)
-        if dated_times and term.closed_seq and (dropped_times := history.booking(holder.row, seq).dropped_times):
+    """Yield `RequestHistory.room_occupants` with their times, and with `with_past` also `past_occupants`.
+
+    `until_closing` describes a closed term's final state, which lacks the meetings after its closing.
+    """
+    calendar, catalog = term.calendar_at(seq), term.catalog_at(seq)
+    uses = [
+        (holder, occupant_times(history, holder, seq, calendar, today))
+        for holder in history.room_occupants(term, seq, rooms)
+    ]
+    for holder, past_times in past_occupants(history, term, seq) if with_past else ():
+        room = catalog.rooms[holder.position]
+        if rooms is None or any(name in rooms for name in (room.id, *room.parts)):
+            uses.append((holder, past_times))
+    omits_meetings = until_closing and term.closed_seq is not None
+    for holder, dated_times in uses:
+        if dated_times and omits_meetings and (dropped_times := history.booking(holder.row).dropped_times):
             dated_times = dated_times._replace(stored=dated_times.stored - dropped_times)
             if not dated_times.times:
                 continue
         if dated_times is not None:
-            yield holder, dated_times
-    for holder, dated_times in past_occupants(history, term, seq) if with_past else ():
-        room = term.catalog.rooms[holder.position]
-        if rooms is None or any(name in rooms for name in (room.id, *room.parts)):
             yield holder, dated_times
 
 
@@ -78,9 +86,10 @@ def past_occupants(
     history: RequestHistory, term: TermRoomHistory, seq: int
 ) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:
     """Yield the rooms that released requests keep for the meetings before their release, with those meetings."""
+    catalog = term.catalog_at(seq)
     for booking in history.past_bookings(term.name, seq):
         for position, times, as_lab in remaining_after_release(booking.past_placements, booking.dropped_times):
-            is_mobile = as_lab and not term.catalog.bits[position] & term.catalog.labs
+            is_mobile = as_lab and not catalog.bits[position] & catalog.labs
             yield OccupiedRoom(position, booking.row, False, is_mobile), booking.dated_times(times)
 
 
@@ -94,7 +103,7 @@ def past_uses(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[
             term.catalog_at(later).has_unchanged_room(holder.position, term.catalog_at(later - 1))
             for later in later_lists
         ):
-            uses.append(RoomUse(term.name, holder, term.catalog.bits[holder.position], dated_times.times))
+            uses.append(RoomUse(term.name, holder, term.catalog_at(seq).bits[holder.position], dated_times.times))
     return uses
 
 

@@ -43,6 +43,13 @@ class RoomVersion(NamedTuple):
     def times(self) -> Mapping[int, Times]:
         return {placement.room: placement.times for placement in self.placements}
 
+    def last_weeks(self) -> Mapping[int, int]:
+        """Return the last week in which it has each room."""
+        last_weeks = {}
+        for room, times in self.times().items():
+            last_weeks[room] = max((weeks.bit_length() for _, _, weeks in times.spans), default=0)
+        return last_weeks
+
     def covers(self, other: RoomVersion) -> bool:
         """Return whether this version has each room of `other` at all of its times there."""
         own_times = self.times()

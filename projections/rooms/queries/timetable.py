@@ -92,7 +92,7 @@ def weekly_timetable(
     `today` limits it to that day onward (see `queries.upcoming`), and `with_past` adds the past meetings of released
     requests. Pending requests are omitted. Raise KeyError for an unknown term.
     """
-    term_history = chronicle.terms[term]
+    term_history, is_latest = chronicle.terms[term], seq is None
     seq = (term_history.last_seq or chronicle.seq) if seq is None else seq
     catalog, today = term_history.catalog_at(seq), today_if_running(term_history.calendar_at(seq), today)
     parts = next((candidate.parts for candidate in catalog.current_rooms if candidate.id == room), ())
@@ -104,7 +104,10 @@ def weekly_timetable(
     requests = None if program is None else program_requests(chronicle, term, program)
     used_rooms = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, term_history, requests, seq)
     timetable: list[Meeting] = []
-    for holder, dated_times in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
+    uses = occupants(
+        chronicle, term_history, seq, used_rooms, today=today, with_past=with_past, until_closing=is_latest
+    )
+    for holder, dated_times in uses:
         booking = chronicle.booking(holder.row, seq)
         if not booking.is_pending_request and (requests is None or booking.number in requests):
             assigned_room = catalog.rooms[holder.position]

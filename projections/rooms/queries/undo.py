@@ -7,6 +7,7 @@ from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
+from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.attribution import LINK, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import Catalog
@@ -14,7 +15,7 @@ from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.partial_undo import keep_ended_meetings, without_changes_during
+from projections.rooms.domain.partial_undo import keep_ended_meetings, keep_past_instructors, without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import (
     Move,
@@ -165,8 +166,17 @@ def _without_ended_meetings(reversal: _Reversal, period: Times) -> _Reversal:
     """Limit a reversal to the meetings that did not end in `period`. Raises InvalidDates."""
     if not period:
         return reversal
-    target = keep_ended_meetings(reversal.target, reversal.booking.to_state(), period)
+    target = with_ended_meetings(reversal.booking, reversal.target, period)
     return _reversal_to(reversal.booking, target)
+
+
+def with_ended_meetings(booking: Booking, former: BookingState, period: Times) -> BookingState:
+    """Return a former state with the booking's meetings that ended in `period`. Raises InvalidDates."""
+    current = booking.to_state()
+    target = keep_ended_meetings(former, current, period)
+    if booking.history.directory.format_level < SETTINGS_LEVEL:
+        return target
+    return keep_past_instructors(target, current, period)
 
 
 def _without_use_during(
@@ -210,7 +220,7 @@ def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int
     """Raise UndoRefused if the command names weeks, and their numbers have meant other dates since event `seq`."""
     old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
     has_weeks = any(getattr(entry, "weeks", 0) for entry in (*command.changes, *command.amendments, *command.closures))
-    has_weeks = has_weeks or any(amendment.schedule for amendment in command.amendments)
+    has_weeks = has_weeks or any(amendment.schedule or amendment.assignments for amendment in command.amendments)
     if has_weeks and old_calendar and calendar and old_calendar.week_one_start != calendar.week_one_start:
         raise _conflict_error(seq, term.date_change_seqs[-1], "moved week 1 of the term")
 

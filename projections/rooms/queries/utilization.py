@@ -175,7 +175,8 @@ def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> I
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
         yield RoomUsage(room, None)
-    for (position, row, waits, is_mobile), dated_times in occupants(history, term_history, seq, with_past=True):
+    uses = occupants(history, term_history, seq, with_past=True, until_closing=True)
+    for (position, row, waits, is_mobile), dated_times in uses:
         if waits:
             continue
         booking = history.booking(row)

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import click
 
-from ops.terminal.output import print_table
+from ops.commands.terminal.output import print_table
 from tests.bench.checkouts import python_build
 from tests.bench.comparison.workloads import SECTIONS, Measurement, Plan
 from tests.bench.load import percentile

@@ -11,6 +11,7 @@ from pathlib import Path
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import read_process_ids
 from tests.links import network
+from tests.links.machines import NAMESPACES
 from tests.process.running_cluster import wait_for
 
 SERVERS = ("a", "b")
@@ -40,6 +41,21 @@ def cut_between_servers(_machines, _machine):
         yield
     finally:
         set_isolated("off")
+
+
+@contextmanager
+def reject_inbound(_machines, machine):
+    """Answer all incoming TCP packets with a reset, so that a running primary seems to have exited.
+
+    The backup takes over at once, while the primary's local clients still reach it. Only R7 prevents stale reads.
+    """
+    nft = ["ip", "netns", "exec", network.namespace(NAMESPACES[machine]), "nft", "-f", "-"]
+    rule = "type filter hook input priority 0; iifname data meta l4proto tcp reject with tcp reset;"
+    network.run(nft, f"table inet firewall {{ chain input {{ {rule} }}; }}\n")
+    try:
+        yield
+    finally:
+        network.run(nft, "delete table inet firewall\n")
 
 
 @contextmanager
@@ -91,7 +107,12 @@ def _is_interface_ready(machines, machine):
     return (fetch_status(machines.config().server(machine).web_http) or {}).get("ready")
 
 
-FIRST_FAULTS = ((cut_off, "primary"), (freeze, "backup", "server"), (kill, "primary", "server"))
+FIRST_FAULTS = (
+    (cut_off, "primary"),
+    (freeze, "backup", "server"),
+    (kill, "primary", "server"),
+    (reject_inbound, "primary"),
+)
 """Each fault with the role of its machine and its arguments. Even the shortest run has these."""
 
 FAULTS = (

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from es.machine import Accepted
 from es.replication.fold import Fold
-from ops.services.correction_scope import CorrectionScope
+from ops.services.bookings.correction_scope import CorrectionScope
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
@@ -48,7 +48,7 @@ class Campus:
     """An in-process primary, plus a log reader that replays and audits each batch as `aulario replay` does."""
 
     def __init__(self, today):
-        self.today = today
+        self.today, self.time_of_day = today, time()
         self.replay = VerifiedReplay()
         self.history = self.replay.history
         self.exchanges = []
@@ -58,20 +58,21 @@ class Campus:
                 CATALOG,
                 calendars=CONFIGURED_DATES,
                 today=lambda _: self.today,
-                local_time=lambda _: datetime.combine(self.today, time()),
+                local_time=lambda _: datetime.combine(self.today, self.time_of_day),
+                time_in_zone=lambda zone, _: datetime.combine(self.today, self.time_of_day, zone),
             )
         )
 
-    def send(self, command):
+    def send(self, command, is_recorded=True):
         """Execute a command. Return its answer and the number of its event, or 0 if nothing was logged."""
-        return self.send_together([command])[0]
+        return self.send_together([command], is_recorded)[0]
 
-    def send_together(self, commands):
+    def send_together(self, commands, is_recorded=True):
         """Execute commands without waiting for each other's answers, and return the result of `send` for each."""
         last_seq, results = self.history.seq, []
         for command, (answer, seq) in zip(commands, self._execute(commands), strict=True):
             is_logged = seq is not None and seq > last_seq
-            if is_logged:
+            if is_logged and is_recorded:
                 self.exchanges.append(Exchange(command, answer, seq))
             results.append((answer, seq if is_logged else 0))
         self.read_log()

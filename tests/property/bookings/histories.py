@@ -22,9 +22,9 @@ from unittest.mock import patch
 
 from nodes.config.today import NOW_VARIABLE
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
-from ops.services.correction_effects import DryRunResult, applied_effects, dry_run, require_previewed_outcome
-from ops.services.correction_scope import InvalidCorrection
-from ops.services.new_requests import booked_times
+from ops.services.bookings.correction_effects import DryRunResult, applied_effects, dry_run, require_previewed_outcome
+from ops.services.bookings.correction_scope import InvalidCorrection
+from ops.services.bookings.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised

@@ -235,7 +235,7 @@ class Lifecycles:
         correction = self._campus.correction(request.command.term)
         _, seq = self._send(correction._replace(amendments=(Amendment(*request.key, **values),)))
         if seq:
-            assert values.items() <= self._story(request).fit._asdict().items()
+            assert values.items() <= self._story(request).requirements._asdict().items()
         return seq
 
     def _activate(self):

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Any
 
-from ops.services.booking_editor import BookingEditor, build_release_command
-from ops.services.corrections import CorrectionBuilder, room_search
-from ops.services.displaced_sections import moves_back_to_reopened_rooms
-from ops.services.new_requests import apply_date_range
+from ops.services.bookings.booking_editor import BookingEditor, build_release_command
+from ops.services.bookings.corrections import CorrectionBuilder, room_search
+from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.bookings.new_requests import apply_date_range
 from projections.rooms.commands import Release, Reserve, SetTermDates
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import Requirements

@@ -10,8 +10,8 @@ from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from typing import NamedTuple
 
-from ops.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.services.corrections import CorrectionBuilder
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.corrections import CorrectionBuilder
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import CloseTerm, CorrectPlacements, TermChangeResult
 from projections.rooms.directory.commands import ChangeDirectory

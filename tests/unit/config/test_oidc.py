@@ -25,7 +25,7 @@ def load_table(tmp_path, lines):
 def test_the_manuals_providers_are_valid_and_survive_rendering(tmp_path):
     manual = (REPOSITORY / "docs/operate/sign-in.md").read_text(encoding="utf-8")
     examples = re.findall(r"^```toml\n(.*?)^```", manual, re.DOTALL | re.MULTILINE)
-    assert len(examples) == 3
+    assert len(examples) == 6
     for example in examples:
         config = load_table(tmp_path, example)
         assert config.web.oidc.redirect_url == "https://rooms.example.edu/entrar/oidc/callback"
@@ -44,6 +44,7 @@ def test_the_manuals_providers_are_valid_and_survive_rendering(tmp_path):
         ('domains = ["@example.edu"]', "list of domains"),
         ('scope = "email"', "includes openid"),
         ("requester_claims = { groups = [] }", "table of claims"),
+        ('requester_claims = { attributes.groups = "staff" }', "nested claim in quotes"),
         ('client_secret = "hunter2"', "did you mean client_secret_file"),
     ],
 )

@@ -6,8 +6,8 @@ from datetime import date
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_requests
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import read_requests
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from projections.rooms.domain.term_calendar import TermCalendar
 from tests.unit.imports.test_exam_lists import read, results, warnings
@@ -172,7 +172,7 @@ def test_unreadable_time_does_not_hide_a_missing_column():
     ],
 )
 def test_part_of_the_term_is_shown_among_the_values(title, whole_term, part):
-    [column] = read(f"Hours;{title}", f"Mo 8-10;{whole_term}", f"Mo 8-10;{part}").column_values
+    column = read(f"Hours;{title}", f"Mo 8-10;{whole_term}", f"Mo 8-10;{part}").column_table.by_priority[0].values
     assert [value.text for value in column.values] == [whole_term, part]
 
 

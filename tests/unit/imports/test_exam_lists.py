@@ -6,8 +6,8 @@ from datetime import date, timedelta
 
 import pytest
 
-from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
-from nodes.imports.requests import TermDetails, read_requests
+from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
+from ops.lists.requests import TermDetails, read_requests
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, format_time_of_day, meetings
 from projections.rooms.domain.term_calendar import TermCalendar
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from es.name_validation import is_name
-from nodes.imports.files.diagnostics import WARNINGS
-from nodes.imports.requests import TermDetails, read_requests
-from nodes.imports.rooms import read_rooms
-from nodes.imports.tables.columns import format_columns_option
+from ops.lists.files.diagnostics import WARNINGS
+from ops.lists.requests import TermDetails, read_requests
+from ops.lists.rooms import read_rooms
+from ops.lists.tables.columns import format_columns_option
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX
 
 ROOMS = "Building,Room,Seats\nNORTH,101,40\nNORTH,102,50\nNORTH,101+102,90\nSOUTH,101,40\nSOUTH,Aula Magna,200\n"

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.rooms import read_rooms
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.rooms import read_rooms
 
 FOLDER = Path(os.environ.get("ROOM_LISTS", "/nowhere"))
 pytestmark = pytest.mark.skipif(not FOLDER.is_dir(), reason="ROOM_LISTS names no folder with lists")

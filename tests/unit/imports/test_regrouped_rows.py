@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.requests import read_requests
+from ops.lists.requests import read_requests
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine

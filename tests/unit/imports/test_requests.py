@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import RequestImport, read_requests
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import RequestImport, read_requests
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.preview import ImportedRequest
 from tests.unit.imports.files import workbook
@@ -48,9 +48,8 @@ def test_foreign_headers_are_recognized_or_skipped_when_columns_are_given() -> N
             Requirements(45),
         )
     rows = "Bölüm;Fakülte;Öğrenci\nFizik;Artes;30\nKimya;Artes;45\n"
-    with pytest.raises(InvalidImportFile) as raised:
+    with pytest.raises(InvalidImportFile, match="not a recognized header"):
         read(rows)
-    assert raised.value.columns == "program,faculty,seats"
     for columns in ("program,faculty,seats", "program,faculty", "program"):
         result = read(rows, columns=columns, faculty_id=1)
         assert [request.program for request in result.requests] == ["Fizik", "Kimya"]

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import TermDetails, read_requests
-from nodes.imports.rooms import read_rooms
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import TermDetails, read_requests
+from ops.lists.rooms import read_rooms
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.import_ids import TransactionIds

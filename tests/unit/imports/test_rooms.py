@@ -13,8 +13,9 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from es.name_validation import is_name, normalize_nfc
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.rooms import RoomImport, read_rooms
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.rooms import RoomImport, read_rooms
+from ops.lists.values.meanings import ROOM_MEANINGS, Answers, parse_value_option
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
 from projections.rooms.domain.name_matching import normalize_name
 from tests.unit.imports.files import open_document, workbook
@@ -103,18 +104,32 @@ def test_headers_in_seven_languages_are_recognized(header: str) -> None:
 def test_unrecognized_header_row_is_not_imported_as_a_room(header: str, rooms: str, columns: str, names: str) -> None:
     with pytest.raises(InvalidImportFile, match="is not a recognized header") as raised:
         read(f"{header}\n{rooms}\n")
-    assert raised.value.columns == columns
+    roles = [(column.name, role) for column, role in zip(raised.value.table.columns, columns.split(","), strict=True)]
     result = read(f"{header}\n{rooms}\n", columns=columns)
     assert " ".join(room.id for room in result.rooms) == names
-    assert result.problems == []
+    assert (result.problems, result.rooms) == ([], read(f"{header}\n{rooms}\n", answers=Answers(roles=roles)).rooms)
     assert result.columns[0].title == header.splitlines()[-1].split(",")[0]
     assert [note.lines for note in result.notes if note.code == "titles"] == [(header.count("\n") + 1,)]
 
 
-def test_columns_are_proposed_for_a_list_without_a_header() -> None:
-    with pytest.raises(InvalidImportFile) as raised:
-        read("A,01402,Cocina,14,1\nA,01403,Sala de cómputo,N/A,1\nA,01404,Cocina,24,1\nB,01405,Cocina,24,1\n")
-    assert raised.value.columns == "building,room,type,seats,-"
+SPECIALIST = (
+    "Id,Room Type,Speciality,Beamer\n1A,Hall,,yes\n2A,Specialist,Wet Lab,no\n3A,Specialist,Gym,\n4A,PC pool,,\n"
+)
+
+
+def test_unused_column_that_names_labs_gets_a_warning_and_shows_its_values() -> None:
+    result = read(SPECIALIST)
+    assert [note[1:3] for note in result.notes if note.code == "unused_labs"] == [(("Speciality", "Wet Lab"), (3,))]
+    assert [value.text for value in result.column_table.by_priority[0].values.values] == ["", "Wet Lab", "Gym"]
+
+
+def test_values_and_columns_of_a_room_list_get_meanings() -> None:
+    values = "Speciality:wet lab=lab", "Speciality:Gym=skip", "Room Type:PC pool=classroom"
+    answers = Answers([parse_value_option(value, ROOM_MEANINGS) for value in values], roles=[("Beamer", "feature")])
+    rooms = [(room.id, room.kind, "Beamer" in room.labels) for room in read(SPECIALIST, answers=answers).rooms]
+    assert rooms == [("1A", "classroom", True), ("2A", "lab", False), ("4A", "classroom", False)]
+    by_value = Answers([parse_value_option("Room Type:Specialist=lab")])
+    assert read(SPECIALIST, kinds={"specialist": "lab"}).rooms == read(SPECIALIST, answers=by_value).rooms
 
 
 @pytest.mark.parametrize("first", ["Auditorio,Norte,", "Auditorio,Sur,120", "A101,Sur,viele", "101,Sur,"])

@@ -8,8 +8,8 @@ from datetime import date
 
 import pytest
 
-from nodes.imports.requests import read_requests
-from nodes.imports.tables.cells import detect_spreadsheet_conversion
+from ops.lists.requests import read_requests
+from ops.lists.tables.cells import detect_spreadsheet_conversion
 from projections.rooms.domain.meeting_times import DAYS, format_hours_compactly, week_texts
 
 MONDAY = date(2026, 9, 7)
@@ -129,7 +129,7 @@ def test_one_column_per_weekday_layout_is_parsed_in_other_languages(titles):
 @pytest.mark.slow
 def test_english_and_spanish_files_do_not_load_babel():
     script = (
-        "import sys; from nodes.imports.times.time_parser import MeetingTimeParser as Parser;"
+        "import sys; from ops.lists.times.time_parser import MeetingTimeParser as Parser;"
         "Parser(['MWF 8-9', 'TR 8-9'], ['Days']); Parser(['LMi 8-10'], ['Horario']); Parser(['Di 8-10']);"
         "print('babel' in sys.modules); Parser(['środa 8-10']); print('babel' in sys.modules)"
     )

@@ -8,9 +8,9 @@ import msgspec
 import pytest
 
 from es.name_validation import is_name
-from nodes.imports.requests import TermDetails
-from ops.services.new_requests import validate_details
-from ops.web.api.writing.section_list_parser import SectionList, parse_section_list
+from ops.lists.requests import TermDetails
+from ops.services.bookings.new_requests import validate_details
+from ops.services.imports.section_list_parser import SectionList, parse_section_list
 from projections.rooms.domain.term_calendar import TermCalendar
 
 FALL = TermDetails(TermCalendar(date(2030, 9, 2), date(2030, 12, 20)))
@@ -80,3 +80,11 @@ def test_later_date_outside_the_term_costs_only_its_row():
         {1: 0},
         "invalid_field",
     )
+
+
+def test_accounts_teach_the_dates_of_their_own_rows():
+    row = {"faculty": 1, "program": "Art", "group": "A"}
+    first = row | {"dates": ["2030-09-02 08:00-10:00", "2030-09-16 08:00-10:00"], "accounts": ["ana@example.edu"]}
+    second = row | {"dates": ["2030-09-09 08:00-10:00", "2030-09-23 08:00-10:00"], "accounts": ["bo@example.edu"]}
+    [request] = parse(first, second).parsed_file.requests
+    assert request.fit.assignments == (("ana@example.edu", (96, 120), 0b101), ("bo@example.edu", (96, 120), 0b1010))

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import RequestImport, read_requests
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import RequestImport, read_requests
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
 from tests.unit.imports.files import workbook
@@ -101,28 +101,19 @@ def test_columns_without_meeting_times_do_not_change_the_requests() -> None:
     assert (request[:6], request.fit.identity) == (baseline[0][:6], baseline[0].fit.identity)
 
 
-@pytest.mark.parametrize(
-    ("cells", "columns"),
-    [
-        ("8:00;10:00", "from,until"),
-        ("Lu 8-10;", "hours,-"),
-        ("08:00 - 10:00;nada", "hours,-"),
-        ("8-10;", "hours,-"),
-    ],
-)
-def test_meeting_times_under_an_unknown_title_are_an_error(cells: str, columns: str) -> None:
+@pytest.mark.parametrize("cells", ["8:00;10:00", "Lu 8-10;", "08:00 - 10:00;nada", "8-10;"])
+def test_meeting_times_under_an_unknown_title_are_an_error(cells: str) -> None:
     with pytest.raises(InvalidImportFile, match="column Franja contains times") as raised:
         read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n")
-    assert raised.value.columns == f"program,seats,{columns}"
+    assert [column.name for column in raised.value.table.columns if column.needs_choice] == ["Franja"]
     assert read(f"Programa;Cupo;Franja;Otra\nFísica;40;{cells}\n", columns="program,seats").requests[0].classrooms == 1
 
 
-def test_error_for_a_missing_header_suggests_column_names() -> None:
+def test_list_without_a_header_needs_column_names() -> None:
     rows = "Física;35;Lu;8:00;10:00\nArte;45;Ma;9:00;11:00\n", "Física;Lu 8-10\nArte;Ma 9-11\n"
     for text, columns in zip(rows, ("program,seats,days,from,until", "program,hours"), strict=True):
-        with pytest.raises(InvalidImportFile) as raised:
+        with pytest.raises(InvalidImportFile, match="not a recognized header"):
             read(text)
-        assert raised.value.columns == columns
         assert len(read(text, columns=columns).requests) == 2
 
 

@@ -8,16 +8,16 @@ from zipfile import ZipFile
 
 import pytest
 
-from nodes.imports.files import tables
-from nodes.imports.files import workbook as workbook_reader
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.files.tables import read_candidate_tables
-from nodes.imports.files.workbook import TABLE_ROWS_MAX
-from nodes.imports.files.xlsx_truncation import truncate_sheets
-from nodes.imports.rooms import read_rooms
 from ops.chat import people_import
-from ops.rooms.options.import_files import read_import_file
-from ops.terminal.exit_codes import CommandExit
+from ops.commands.rooms.options.import_files import read_import_file
+from ops.errors import OperationError
+from ops.lists.files import tables
+from ops.lists.files import workbook as workbook_reader
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.tables import read_candidate_tables
+from ops.lists.files.workbook import TABLE_ROWS_MAX
+from ops.lists.files.xlsx_truncation import truncate_sheets
+from ops.lists.rooms import read_rooms
 from tests.unit.imports.files import workbook
 
 
@@ -45,7 +45,7 @@ def test_empty_rows_do_not_count_although_they_have_text_with_another_separator(
 
 
 def test_truncated_workbook_is_readable_and_keeps_its_short_sheets(monkeypatch):
-    monkeypatch.setattr("nodes.imports.files.xlsx_truncation._CHUNK_BYTES", 7)  # tags span chunks
+    monkeypatch.setattr("ops.lists.files.xlsx_truncation._CHUNK_BYTES", 7)  # tags span chunks
     data, names = truncate_sheets(workbook([["a"], ["b"], ["c"], ["d"]], [["e"]]), 3)
     assert names == {"Hoja1"}
     assert [[row.cells for row in table.rows] for table in read_candidate_tables(data).tables] == [
@@ -86,8 +86,8 @@ def test_command_refuses_a_huge_file(monkeypatch, tmp_path):
     monkeypatch.setattr(tables, "FILE_MB_MAX", 1)
     path = tmp_path / "rooms.csv"
     path.write_bytes(b"x" * 1_000_001)
-    with pytest.raises(CommandExit, match="larger than 1 MB"):
-        read_import_file(path, read_rooms)
+    with pytest.raises(OperationError, match="larger than 1 MB"):
+        read_import_file(path, read_rooms, ())
 
 
 def test_empty_columns_are_dropped_and_a_stray_cell_at_the_edge_is_reported():

@@ -8,11 +8,11 @@ from zipfile import ZipFile
 import pytest
 
 from es.name_validation import is_name
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_requests
-from nodes.imports.rooms import read_rooms
-from nodes.rooms.catalog_file import format_catalog_csv, load_catalog
-from ops.terminal.output import write_csv
+from ops.config.catalog_file import format_catalog_csv, load_catalog
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import read_requests
+from ops.lists.rooms import read_rooms
+from ops.text.output_formats import write_csv
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import week_texts
 from tests.unit.imports.files import open_document, workbook

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_requests
-from nodes.imports.rooms import read_rooms
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import read_requests
+from ops.lists.rooms import read_rooms
 from tests.unit.imports.files import workbook
 from tests.unit.imports.test_sections import read, sections
 from tests.unit.imports.test_spreadsheet_cells import notes, read_file
@@ -66,14 +66,15 @@ def test_faculty_column_that_contains_teacher_names_is_ignored():
     ("text", "code", "columns"),
     [
         ("Course,Unit,Hours\nArt,Ciencias,Mo 8-9\n", "no_faculty", "program,-,hours"),
-        ("Course,Faculty,Pattern,Start,End\nArt,2,MWF,8:00,9:00\n", "no_days", "program,faculty,days,from,until"),
+        ("Course,Faculty,Pattern,Start,End\nArt,2,MWF,8:00,9:00\n", "no_days", "program,faculty,-,from,until"),
         ("Course,Faculty,Time\nArt,2,8 am - 9 am\n", "no_days", "program,faculty,hours"),
     ],
 )
 def test_error_names_the_missing_column(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
         read_requests(text.encode(), "T", FACULTIES)
-    assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)
+    roles = [column.role for column in raised.value.table.columns]
+    assert (raised.value.diagnostic.code, ",".join(roles)) == (code, columns)
 
 
 def test_days_without_times_are_reported():
@@ -172,24 +173,6 @@ def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together(
     ]
     assert [note.values for note in result.notes if "sheets" in note.code] == [("South, North", "Timetable")]
     assert not read_rooms(data, sheets=["North"]).similar_sheets
-
-
-@pytest.mark.parametrize(
-    ("text", "code", "columns"),
-    [
-        ("Subject,Day,Start Time\nArt,Mo,8:00\n", "no_end", "program,days,from"),
-        ("Vak,Colleges,Practica,Verwacht\nKunst,2,3,22\n", "no_header", "program,classrooms,labs,seats"),
-        (
-            "art,9:00-11:00,Lunedi,R1\nart,9:00-11:00,Martedi,R1\nart,8:00-9:00,Lunedi,R1\n",
-            "no_header",
-            "program,hours,days,-",
-        ),
-    ],
-)
-def test_import_error_names_the_cause_and_suggests_columns(text, code, columns):
-    with pytest.raises(InvalidImportFile) as raised:
-        read(text)
-    assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)
 
 
 @pytest.mark.parametrize("title", ["display_name", "Shown as", "Se muestra como"])

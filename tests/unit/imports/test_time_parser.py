@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.times.time_parser import MeetingTimeParser, TimeParseError
+from ops.lists.times.time_parser import MeetingTimeParser, TimeParseError
 from projections.rooms.domain.meeting_times import format_hours_compactly, hour_texts, parse_meeting_times
 
 

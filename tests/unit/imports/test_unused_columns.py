@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from nodes.imports.advice import suggest_columns
-from nodes.imports.files.diagnostics import WARNINGS, InvalidImportFile
-from nodes.imports.requests import read_requests
-from nodes.imports.times.calendar_names import load_all_languages
-from ops.rooms.options.import_files import read_import_file
+from ops.commands.rooms.options.import_files import read_import_file
+from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
+from ops.lists.requests import read_requests
+from ops.lists.times.calendar_names import load_all_languages
+from ops.lists.values.meanings import Answers
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from tests.unit.imports.files import workbook
 from tests.unit.rooms.planning.campus import TERM
@@ -53,14 +53,18 @@ def test_row_of_weekday_columns_is_read_whole(titles, marks):
 
 
 @pytest.mark.parametrize(
-    ("titles", "marks", "days"),
-    [("Mon,Tsd,Wed", "x,x,", "MO TU"), ("M,W,TH", "x,x,x", "MO WE TH"), ("M,Seats,TH", "x,9,x", "MO TH")],
+    ("titles", "marks", "roles", "days"),
+    [
+        ("Mon,Tsd,Wed", "x,x,", {"Tsd": "tuesday"}, "MO TU"),
+        ("M,W,TH", "x,x,x", {"M": "monday", "W": "wednesday"}, "MO WE TH"),
+        ("M,Seats,TH", "x,9,x", {"M": "-"}, "TH"),
+    ],
 )
-def test_row_of_weekday_columns_that_is_partly_known_is_refused_with_working_columns(titles, marks, days):
+def test_row_of_weekday_columns_that_is_partly_known_is_refused_until_the_others_are_chosen(titles, marks, roles, days):
     text = f"Course,{titles},Time\nArt,{marks},9-10\n"
     error = refusal(text)
-    assert (error.diagnostic.code, error.required_options) == ("partial_week", [])
-    assert hours(read(text, columns=error.columns)) == [f"{days} 09:00-10:00"]
+    assert [column.name for column in error.table.columns if column.needs_choice] == list(roles)
+    assert hours(read(text, answers=Answers(roles=list(roles.items())))) == [f"{days} 09:00-10:00"]
 
 
 def test_section_that_lost_a_day_in_earlier_releases_keeps_its_id_and_is_a_change():
@@ -115,27 +119,6 @@ def test_unused_codes_in_an_english_file_do_not_load_all_languages():
     assert load_all_languages.cache_info() == before
 
 
-@pytest.mark.parametrize(
-    ("title", "cells", "columns"),
-    [
-        ("Recitation", ("Tu 14-16", "We 9-10"), "program,hours,instructor,hours"),
-        ("Verwacht", ("30", "45"), "program,hours,instructor,seats"),
-        ("Recitation", ("Tu 14-16", "Mo 8:30-10"), None),  # overlaps the lecture, so the row would be unclear
-    ],
-)
-def test_columns_are_suggested_for_a_warning_only_if_they_lose_nothing(title, cells, columns):
-    text = f"Course,Hours,Teacher,{title}\nArt,Mo 8-9,Ruiz,{cells[0]}\nLaw,Mo 8-9,Paz,{cells[1]}\n"
-    imported = read(text)
-    [warning] = imported.notes
-    assert suggest_columns(imported, warning, lambda option: read(text, columns=option)) == columns
-
-
-def test_suggested_columns_keep_everything_that_known_titles_would_give():
-    text = "Subj,#,Sec,{},Teacher,Aula,Enrolled,Maximum Enrollment\nGEO,110,A,MW 3pm-4pm,Ruiz,B-12,0,70\n"
-    columns = refusal(text.format("Pattern")).columns
-    assert read(text.format("Pattern"), columns=columns).requests == read(text.format("Hours")).requests
-
-
 HEADER = ["No.", "Course", "Hours"]
 ROWS = [["Art", "Mo 8-9"], ["Art", "Mo 8-9"], ["Law", "Tu 8-9"]]
 
@@ -183,22 +166,12 @@ def test_days_beside_unreadable_times_get_a_warning_before_rooms_are_booked_for_
     assert warnings(read(f"Course,Seats,Days,{titles}\nArt,20,MWF,{cells}\n")) == [("no_times", "Days", 2)]
 
 
-@pytest.mark.parametrize(
-    ("second", "columns"), [("2300", "program,program,group,hours,-"), ("2" * 300, "program,-,group,hours,program")]
-)
-def test_column_that_tells_merged_courses_apart_is_tried(second, columns):
-    text = f"Subject,Kennung,Sec,Hours,Zweig\nBiology,1400,A,Mo 8-9,p\nBiology,{second},A,Tu 8-9,q\n"
-    imported = read(text)
-    [warning] = imported.notes
-    assert suggest_columns(imported, warning, lambda option: read(text, columns=option)) == columns
-
-
 def test_sheet_that_would_stop_the_import_is_named_but_not_advised(capsys, tmp_path):
     path = tmp_path / "list.xlsx"
     path.write_bytes(
         workbook([["Course", "Seats"], ["Art", "10"], ["Law", "20"]], [["Course", "Seats"], ["Zoo", "many"]])
     )
-    assert read_import_file(path, read).similar_sheets == ()
+    assert read_import_file(path, read, ()).similar_sheets == ()
     warning = capsys.readouterr().err
     assert "Hoja2" in warning and "--all-sheets" not in warning
 

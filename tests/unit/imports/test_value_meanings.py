@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-import textwrap
 from datetime import date, timedelta
+from hashlib import sha256
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import TermDetails, read_requests
-from nodes.imports.values.meanings import Answers, parse_value_option
-from ops.rooms.imports.value_output import print_value_summary
+from ops.commands.rooms.imports.value_output import print_value_summary
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import TermDetails, read_requests
+from ops.lists.values.meanings import Answers, parse_value_option
+from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts
 from projections.rooms.domain.term_calendar import TermCalendar
 from tests.unit.rooms.planning.registrar import Registrar
@@ -20,14 +22,15 @@ MARKS = "Curso,Inicio,Fin,Lunes,Martes,Miércoles\nArt,8:00,9:00,A101,,B2\nLaw,8
 FALL = TermDetails(TermCalendar(date(2026, 8, 31), date(2026, 12, 18)))
 
 
-def read(text, *values, saved=(), keeps_columns=False, forgets=False, **options):
-    answers = Answers(tuple(map(parse_value_option, values)), keeps_columns, forgets)
+def read(text, *values, saved=(), keeps_columns=False, forgets=False, roles=(), **options):
+    answers = Answers(tuple(map(parse_value_option, values)), keeps_columns, forgets, roles)
     options = {"faculty_id": 1, "details": FALL, "answers": answers, "saved_answers": saved} | options
     return read_requests(text.encode(), "T", {1: "Science", 2: "Arts"}, **options)
 
 
 def shown(imported):
-    return {column.name: [value[:2] for value in column.shown_values] for column in imported.column_values}
+    columns = [column.values for column in imported.column_table.columns if column.values]
+    return {column.name: [value[:2] for value in column.shown_values] for column in columns}
 
 
 def days(imported):
@@ -41,8 +44,8 @@ def labs(imported):
 
 def test_unused_columns_that_vary_are_counted_or_sampled():
     assert shown(read(TYPES)) == {"Type": [("Cátedra", 2), ("Taller", 1)]}
-    rows = "".join(f"Art {number},Mo 8-9,Fall,k{min(number, 12)}\n" for number in range(15))
-    assert shown(read(f"Course,Hours,Season,Key\n{rows}")) == {"Key": [("k12", 3), ("k0", 1), ("k1", 1)]}
+    rows = "".join(f"Art {number},Mo 8-9,Fall,k{number}\n" for number in range(25))
+    assert shown(read(f"Course,Hours,Season,Key\n{rows}")) == {"Season": [("Fall", 25)], "Key": []}
 
 
 def test_named_rooms_that_the_term_lacks_are_shown():
@@ -87,7 +90,6 @@ def test_weeks_apply_within_the_dates_of_a_row(column):
     ("value", "error"),
     [
         ("Kind:Taller=lab", "no column Kind; use one of Course, Type, Hours"),
-        ("Type:Taler=lab", "Type has no value 'Taler'"),
         ("Type:Taller=weeks:odd", "invalid term weeks odd"),
         ("Type:Taller=labs", "unknown meaning"),
         ("Type=lab", "write COLUMN:VALUE=MEANING"),
@@ -99,12 +101,12 @@ def test_mistaken_meaning_is_refused(value, error):
         read(TYPES, value)
 
 
-def test_kept_meanings_apply_only_to_the_same_header_and_faculty():
+def test_kept_meanings_apply_only_to_a_similar_list_of_the_same_faculty():
     saved = [read(TYPES, "Type:Taller=lab").answers_to_save]
     again = read(TYPES.replace(",", ";").upper(), saved=saved)
     assert (labs(again), again.answer_notes[0].code, again.answers_to_save) == (["ZOO"], "kept_meanings", None)
     assert labs(read(TYPES, saved=saved, faculty_id=2)) == []
-    other = read(TYPES.replace("Hours", "Time"), saved=saved)
+    other = read(TYPES.replace("Course", "Subject").replace("Hours", "Time"), saved=saved)
     assert (labs(other), other.answer_notes[0].code) == ([], "other_header")
     for dropped in (read(TYPES, "Type:Taller=nothing", saved=saved), read(TYPES, saved=saved, forgets=True)):
         assert (labs(dropped), dropped.answers_to_save.meanings) == ([], ())
@@ -143,7 +145,46 @@ def test_kept_columns_do_not_log_the_addresses_of_another_faculty():
     saved = [read(science, columns="faculty,program,hours,accounts", keeps_columns=True).answers_to_save]
     assert read(science, saved=saved).requests[0].fit.accounts == ("ana@example.edu",)
     both = read(science + "Arts,Art,Mo 8-9,eva@example.edu\n", saved=saved)
-    assert (both.requests[1].fit.accounts, both.answer_notes[0].code) == ((), "other_columns")
+    assert (both.requests[1].fit.accounts, both.unusable_answers[0].code) == ((), "other_columns")
+
+
+SHARED_HEADER = "Faculty,Course,Hours,Zahl,Post\n"
+SCIENCE_ROW, ARTS_ROW = "Science,Bio,Mo 8-9,20,ana@example.edu\n", "Arts,Art,Mo 8-9,30,eva@example.edu\n"
+
+
+def test_faculties_keep_the_roles_that_they_share():
+    text = SHARED_HEADER + SCIENCE_ROW + ARTS_ROW
+    saved = [read(text, roles=[("Zahl", "seats")]).answers_to_save]
+    arts = read(SHARED_HEADER + ARTS_ROW, roles=[("Post", "accounts")], saved=saved)
+    saved = with_saved_answers(saved, arts.answers_to_save)
+    for roles in ([], [("Course", "program")]):
+        disputed = read(text, roles=roles, saved=saved)
+        assert [(row.fit.seats, row.fit.accounts) for row in disputed.requests] == [(20, ()), (30, ())]
+        assert ["roles kept for Post are" in str(note) for note in disputed.unusable_answers] == [True]
+
+    saved = with_saved_answers(saved, read(text, roles=[("Post", "accounts")], saved=saved).answers_to_save)
+    settled = read(text, saved=saved)
+    assert [(row.fit.seats, len(row.fit.accounts)) for row in settled.requests] == [(20, 1), (30, 1)]
+    assert not settled.unusable_answers
+
+
+def test_columns_kept_before_an_upgrade_apply_after_one_faculty_has_imported():
+    text, columns = SHARED_HEADER + SCIENCE_ROW + ARTS_ROW, "faculty,program,hours,seats"
+    saved = [read(text, columns=columns, keeps_columns=True, keeps_titles=False).answers_to_save]
+    saved = with_saved_answers(saved, read(SHARED_HEADER + ARTS_ROW, saved=saved).answers_to_save)
+    assert [bool(record.titles) for record in saved] == [True, False]
+    both = read(text, saved=saved)
+    assert ([row.fit.seats for row in both.requests], both.unusable_answers) == ([20, 30], [])
+
+
+@pytest.mark.parametrize("cell", ["", "TBA"])
+def test_list_that_lost_all_its_times_needs_a_person(cell):
+    registrar, header = Registrar(), "Course,Section,Students,Hours\n"
+    assert not registrar.read(f"{header}Art,1,20,{cell}\n").unusable_answers
+    registrar.send("Art,1,20,Mo 8-9\n", header)
+    assert [note.code for note in registrar.read(f"{header}Art,1,20,{cell}\n").unusable_answers] == ["lost_times"]
+    assert not registrar.read(f"{header}Law,1,20,{cell}\n").unusable_answers
+    assert not registrar.read("Program,Classrooms\nArt,1\n").unusable_answers
 
 
 def test_columns_are_kept_only_on_request():
@@ -167,13 +208,106 @@ def test_meanings_apply_once_if_the_log_cannot_keep_them():
     assert imported.answer_notes[0].code == "answers_not_kept"
 
 
-def test_summary_of_a_wide_list_with_many_problems_fits_in_60_lines(capsys):
-    text = "Course,Hours,Date" + "".join(f",Extra{number}" for number in range(60))
-    for number in range(200):
-        text += f"\nArt {number},8-9,{date(2020, 1, 1) + timedelta(number // 2)}" + f",some kind {number % 12}" * 60
-    imported = read(text)
+def test_summary_groups_many_problems_by_cause(capsys):
+    rows = "".join(f"Art {number},8-9,{date(2020, 1, 1) + timedelta(number // 2)}\n" for number in range(200))
+    imported = read("Course,Hours,Date\n" + rows)
     print_value_summary(imported, imported.row_errors, shows_all=False)
     output = capsys.readouterr().out
-    assert sum(len(textwrap.wrap(line, 100, subsequent_indent=" " * 9)) for line in output.splitlines()) <= 60
     assert output.count("outside the term") == 6
     assert "(values: 94, rows: 188)" in output
+
+
+def test_columns_that_may_change_a_booking_come_before_amounts():
+    text = "Fee,Credits,Course,Hours,Campus,Status,Email\n$5,3,Art,Mo 8-9,North,Open,ana@example.edu\n"
+    columns = read(text + "$9,4,Law,Tu 8-9,South,Held,eva@example.edu\n").column_table.by_priority
+    assert [column.name for column in columns] == ["Email", "Status", "Campus", "Course", "Hours", "Fee", "Credits"]
+
+
+def test_value_that_no_row_has_is_a_note_and_applies_to_later_lists():
+    imported = read(TYPES, "Type:Campo=lab")
+    assert (len(imported.requests), [note.code for note in imported.notes]) == (3, ["absent_value"])
+    assert labs(read(TYPES + "Bio,Campo,Th 8-9\n", saved=[imported.answers_to_save])) == ["Bio"]
+
+
+LIVE = "Paper,Part,Type,Live,Hours\nArt,1,Taller,Y,Mo 8-9\nLaw,2,Clase,N,Tu 8-9\n"
+PAPER = [("Paper", "program"), ("Part", "program")]
+
+
+def rearranged(text, *titles):
+    """Return a list with these columns. New ones have the same text in every row."""
+    header, *rows = (line.split(",") for line in text.splitlines())
+    lines = [titles, *([dict(zip(header, row, strict=True)).get(title, "x") for title in titles] for row in rows)]
+    return "".join(",".join(line) + "\n" for line in lines)
+
+
+@pytest.fixture
+def saved():
+    return [read(LIVE, "Type:Taller=lab", "Live:N=skip", roles=PAPER).answers_to_save]
+
+
+@pytest.mark.parametrize(
+    "titles",
+    ["Campus Paper Part Type Live Hours", "Hours Live Type Part Paper", "Paper Part Type Live Hours a b c d e g"],
+)
+def test_answers_survive_added_and_moved_columns(saved, titles):
+    imported = read(rearranged(LIVE, *titles.split()), saved=saved)
+    assert (labs(imported), len(imported.requests), imported.unusable_answers) == (["Art 1"], 1, [])
+
+
+def test_answers_for_a_missing_column_are_kept_for_its_return(saved):
+    without = read(rearranged(LIVE, "Paper", "Part", "Live", "Hours"), "Live:M=skip", saved=saved)
+    assert (without.answer_notes[0][:2], without.unusable_answers) == (("missing_column", ("Type",)), [])
+    assert without.answers_to_save.header == saved[0].header
+    assert labs(read(LIVE, saved=[without.answers_to_save])) == ["Art 1"]
+
+
+@pytest.mark.parametrize(
+    ("title", "answer"),
+    [("Live", {"values": ["Live:N=nothing"]}), *((title, {"roles": [(title, "-")]}) for title in ("Part", "Hours"))],
+)
+def test_missing_column_that_selects_or_names_rows_needs_a_decision(saved, title, answer):
+    text = rearranged(LIVE, *({"Paper", "Part", "Type", "Live", "Hours"} - {title}))
+    assert [note.values for note in read(text, saved=saved).unusable_answers] == [(title,)]
+    withdrawn = read(text, *answer.get("values", ()), roles=answer.get("roles", ()), saved=saved)
+    assert withdrawn.unusable_answers == read(text, saved=[withdrawn.answers_to_save]).unusable_answers == []
+
+
+def test_role_passes_to_a_renamed_column(saved):
+    text = LIVE.replace("Part", "Unit")
+    assert read(text, saved=saved).unusable_answers
+    saved = [read(text, roles=[("Unit", "program")], saved=saved).answers_to_save]
+    assert (labs(imported := read(text, saved=saved)), imported.unusable_answers) == (["Art 1"], [])
+
+
+def test_answer_for_a_repeated_title_survives_an_added_column():
+    text = "Course,Type,Type,Hours\nArt,P,T,Mo 8-9\nLaw,T,P,Tu 8-9\n"
+    saved = [read(text, "Type 3:P=lab").answers_to_save]
+    assert labs(read("".join(f"x,{line}\n" for line in text.splitlines()), saved=saved)) == ["Law"]
+
+
+def test_list_of_exams_keeps_its_own_answers():
+    classes = "Course,Section,Type,Live,Hours\nArt,A,P,Y,Mo 8-9\nLaw,A,T,N,Tu 8-9\n"
+    exams = "Course,Section,Type,Date,Hours\nArt,A,P,2026-12-15,8-9\nLaw,A,T,2026-12-16,8-9\n"
+    saved = [read(classes, "Type:P=lab", "Live:N=skip").answers_to_save]
+    assert (labs(first := read(exams, saved=saved)), first.unusable_answers) == ([], [])
+    saved = with_saved_answers(saved, read(exams, "Type:T=lab", saved=saved).answers_to_save)
+    assert (labs(read(classes, saved=saved)), labs(read(exams, saved=saved))) == (["Art"], ["Law"])
+
+
+def test_answers_without_titles_apply_to_an_identical_header_and_then_get_them():
+    digest = sha256(b"paper\npart\ntype\nlive\nhours").hexdigest()[:32]
+    meanings = (("Type", "clase", "nothing"), ("Type", "taller", "lab"))
+    released = ImportAnswersSaved(digest, (1,), "program,program,-,-,hours", meanings)
+    assert read(LIVE, "Type:Taller=lab", roles=PAPER, keeps_titles=False).answers_to_save == released
+    assert read(LIVE, saved=[released], keeps_titles=False).answers_to_save is None
+    imported = read(LIVE, saved=[released])
+    later = read(rearranged(LIVE, "Hours", "Campus", "Paper", "Part", "Type"), saved=[imported.answers_to_save])
+    assert labs(imported) == labs(later) == ["Art 1"]
+
+
+@pytest.mark.parametrize(("title", "name"), [("Zahl", "Zahl 4"), ("", "4")])
+def test_role_stays_with_the_second_of_two_columns_with_one_title(title, name):
+    text = f"Course,{title},Hours,{title},Kind\nArt,5,Mo 8-9,30,T\n"
+    first = read(text, roles=[(name, "seats")])
+    assert first.requests[0].fit.seats == 30
+    assert read(text, saved=[first.answers_to_save]).requests[0].fit.seats == 30

@@ -8,7 +8,7 @@ import sys
 import pytest
 from rich.cells import cell_len
 
-from ops.terminal import wrapping
+from ops.commands.terminal import wrapping
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
 
@@ -17,7 +17,7 @@ OPTIONAL_PACKAGES = {
     "prometheus_client", "python_calamine", "rich", "starlette", "structlog", "uvicorn", "xlsxwriter",
 }  # fmt: skip
 NEVER_NEEDED = {*OPTIONAL_PACKAGES, "ops.compat.moved_modules", "projections.rooms.planning"}
-SHORT_COMMAND = {*NEVER_NEEDED, "http.client", "nodes.imports", "ops.cluster.launcher"}
+SHORT_COMMAND = {*NEVER_NEEDED, "http.client", "ops.lists", "ops.cluster.launcher"}
 NO_THREAD_POOL = {*SHORT_COMMAND, "concurrent.futures", "logging"}
 LOG_READER = {*NO_THREAD_POOL, "msgspec", "projections.rooms.state", "socket", "zmq"}
 LISTING = {*LOG_READER, "ops.text.effects", "projections.rooms.commands", "projections.rooms.queries.explanations"}

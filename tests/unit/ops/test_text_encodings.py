@@ -15,12 +15,12 @@ from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint
 from nodes.config.cluster import ConfigError
 from nodes.config.file import load
 from nodes.keys.public_keys import load_public_key, new_keys
-from nodes.rooms.catalog_file import load_catalog
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.principals import principal
+from ops.config.catalog_file import load_catalog
+from ops.errors import OperationError
 from ops.log.checkpoint_text import checkpoint_to_json, read_saved_checkpoints
 from ops.log.saved_results import read_saved_results
-from ops.terminal.exit_codes import CommandExit
 
 ENCODINGS = {
     "UTF-8 with a mark": (BOM_UTF8, "utf-8"),
@@ -75,6 +75,6 @@ def test_concatenated_result_files_with_byte_order_marks_are_read(tmp_path: Path
 def test_error_names_a_file_in_a_legacy_code_page(tmp_path: Path, name: str, message: str) -> None:
     text, read = FILES[name]
     (tmp_path / name).write_bytes(b"\r\n" + text.replace("\r\n", " ").encode("windows-1252"))
-    with pytest.raises((click.UsageError, CommandExit, ConfigError)) as refused:
+    with pytest.raises((click.UsageError, OperationError, ConfigError)) as refused:
         read(tmp_path / name)
     assert str(refused.value).endswith(message)

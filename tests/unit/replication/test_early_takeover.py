@@ -8,7 +8,7 @@ from es.codec import GENESIS_HASH
 from es.replication.effects import WITNESS
 from es.replication.messages import NO_LEASE_SUFFIX, Beacon, BeaconAck, Granted, Heartbeat, Prevote, Registered
 from es.replication.role_transitions import Role
-from es.replication.witness import Witness
+from es.replication.witness import SendReply, Witness
 from tests.simulation.test_idle_cluster import BUSY_US, IDLE_US, run_to_phase, start_cluster
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
@@ -86,8 +86,8 @@ def test_r5_witness_grants_once_the_primary_has_disconnected(closed, now_us, is_
     witness = Witness(REGISTER, TIMING, 0, "abc")
     witness.step(Heartbeat(CLUSTER, 3, A), now_us)
     witness.on_connection_closed(closed)
-    replies = [effect.message for effect in witness.step(Prevote(CLUSTER, 3, B), now_us)]
-    assert (Granted(CLUSTER, 3, B) in replies) == is_granted
+    effects = witness.step(Prevote(CLUSTER, 3, B), now_us)
+    assert (SendReply("b", Granted(CLUSTER, 3, B)) in effects) == is_granted
 
 
 @pytest.mark.parametrize("age_us", [BUSY_US, IDLE_US], ids=["busy", "idle"])

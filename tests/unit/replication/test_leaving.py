@@ -55,6 +55,17 @@ def test_r11_primary_notifies_its_successor_after_stepping_down() -> None:
     assert driver.sent(Leaving, "b") == [Leaving(CLUSTER, driver.epoch, A)]
 
 
+def test_r11_reply_to_an_earlier_heartbeat_does_not_complete_the_switchover() -> None:
+    driver = primary_in_sync()
+    driver.tick(TIMING.heartbeat_us / 1_000)
+    assert driver.sent(Heartbeat)
+    driver.collect(driver.replica.leave(driver.now))
+    driver.ack_beacon()
+    driver.repeat_register()
+    assert driver.replica.active
+    assert driver.sent(Leaving, WITNESS)
+
+
 def test_r11_switchover_is_abandoned_without_a_successor_or_the_witness() -> None:
     for has_successor in (False, True):
         driver = primary_in_sync()

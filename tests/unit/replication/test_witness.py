@@ -10,6 +10,7 @@ from es.replication.messages import (
     CompareAndSwap,
     Granted,
     Heartbeat,
+    Leaving,
     Member,
     Message,
     Prevote,
@@ -17,7 +18,7 @@ from es.replication.messages import (
     Registered,
 )
 from es.replication.timing import Timing
-from es.replication.witness import SaveRegister, SendReply, Witness, WitnessEffect, rebuild_register
+from es.replication.witness import RECENT_SAVE_US, SaveRegister, SendReply, Witness, WitnessEffect, rebuild_register
 
 TIMING = Timing()
 NAMES = ("a", "b")
@@ -112,6 +113,25 @@ def test_r17_witness_halts_when_a_node_knows_a_later_epoch(message: Message) -> 
 def test_r17_later_epoch_of_another_cluster_is_ignored() -> None:
     witness = running_witness()
     assert witness.step(Heartbeat("another", 8, A), LATER_US) == []
+
+
+@pytest.mark.parametrize("message", [prevote(), Leaving("c", 7, A)], ids=["prevote", "handover"])
+def test_r5_a_write_precedes_every_invitation_unless_one_has_just_succeeded(message: Message) -> None:
+    witness = running_witness()
+    assert witness.step(message, LATER_US)[0] == SaveRegister(REGISTER)
+    witness.on_save_failed()
+    assert witness.step(message, LATER_US)[0] == SaveRegister(REGISTER)
+    witness.on_saved(LATER_US)
+    assert SaveRegister(REGISTER) not in witness.step(message, LATER_US + RECENT_SAVE_US - 1)
+    assert witness.step(message, LATER_US + RECENT_SAVE_US)[0] == SaveRegister(REGISTER)
+
+
+def test_swap_that_could_not_be_stored_is_never_announced() -> None:
+    witness = running_witness()
+    witness.step(swap(), LATER_US)
+    witness.on_save_failed()
+    assert witness.step(Heartbeat("c", 7, B), LATER_US) == [SendReply("b", Registered(REGISTER, LATER_US))]
+    assert witness.changes == 0
 
 
 def test_witness_without_a_register_grants_nothing() -> None:

@@ -54,7 +54,7 @@ def test_a01_terms_are_independent(driver: Driver) -> None:
 def test_a01_a_term_keeps_the_catalog_it_opened_with() -> None:
     driver = small_driver(5, 1)
     driver.reserve("t1", 1, 0)
-    driver.machine.settings = RoomsMachine(default_catalog()).settings
+    driver.machine.settings = small_driver(380, 60).machine.settings
     driver.reserve("t2", 1, 0)
     driver.reserve("t3", 1, 0, term="2026-1")
     assert free_counts(driver) == (3, 1)
@@ -225,7 +225,7 @@ def test_a10_retry_returns_the_proposal_while_held_and_the_result_afterwards(dri
 def test_a10_retry_uses_the_catalog_of_its_own_term() -> None:
     driver = small_driver(9, 2)
     driver.allocate("t1", 1, 0)
-    driver.machine.settings = RoomsMachine(default_catalog()).settings
+    driver.machine.settings = RoomsMachine(Catalog.of([Room("B01-C01", "classroom", "B01", 30)])).settings
     result = driver.allocate("t2", 1, 0, term="2026-1")
     assert result.classrooms == ("B01-C01",)
     assert driver.reserve("t2", 1, 0, term="2026-1") == result == driver.accept("t2")

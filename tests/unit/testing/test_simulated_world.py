@@ -99,9 +99,14 @@ def crash_witness_during_save(seed: int) -> tuple[FaultyCluster, int]:
     """Return a cluster whose witness crashed while saving server b's compare-and-swap, and the epoch before it."""
     cluster = new_cluster(seed=seed)
     cluster.run_until(cluster.is_in_sync, 2 * SECOND_US, "in sync")
-    epoch = cluster.register.epoch
-    cluster.crash_witness_during_save(down_us=SECOND_US)
+    epoch, deadline_us = cluster.register.epoch, cluster.now_us + 2 * SECOND_US
     cluster.crash("a")
+    # The witness's first write only tests its disk, before it grants the pre-vote.
+    for is_writing in (True, False):
+        while (cluster._pending_register_write is not None) != is_writing:
+            assert cluster.register.epoch == epoch and cluster.now_us < deadline_us
+            cluster.run_for(10)
+    cluster.crash_witness_during_save(down_us=SECOND_US)
     cluster.run_until(lambda: cluster.witness is None, 2 * SECOND_US, "a register to save")
     return cluster, epoch
 

@@ -38,6 +38,7 @@ from nodes.transport.authenticator import Authenticator
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket
 from ops.lab.scratch_directory import find_free_base_port
+from projections.rooms.domain.catalog import default_catalog
 
 
 class PortBlocker:
@@ -91,7 +92,7 @@ class RunningProcess(NamedTuple):
 
 def _server(config: ClusterConfig, loop: Loop, context: Context, authenticator: Authenticator) -> Shell:
     server_config, keys = config.server("a"), SigningKeys(config.keys, "a")
-    rooms = application(config, server_config)
+    rooms = application(config, server_config, default_catalog())
     snapshots = SnapshotManager(config, server_config, rooms, keys)
     return Server(config, server_config, snapshots.open_log(), rooms, snapshots, keys, loop, context, authenticator)
 

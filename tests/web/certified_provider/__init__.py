@@ -14,7 +14,7 @@ from nodes.process.parent_death import die_with_parent
 from tests.process.running_cluster import REPOSITORY, wait_for
 
 MODULES = REPOSITORY / ".venv/oidc-provider/node_modules"
-CLIENT_SECRET = "Qx8~client.secret_of-the-tests"
+CLIENT_SECRET = "Qx8~client+secret/of-the-tests="
 
 
 @contextmanager

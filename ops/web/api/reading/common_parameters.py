@@ -9,8 +9,9 @@ from typing import Annotated, Final, NamedTuple
 
 from msgspec import Meta
 
+from ops.services.json_types import INTEGER_MAX
 from ops.services.timetable import TimetableFilters, UnknownName, resolve_filters
-from ops.web.api.endpoints import INTEGER_MAX, Name
+from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, not_found_error, unavailable_error
 from projections.rooms.domain.catalog import Room
@@ -78,7 +79,8 @@ async def require_seq_in_log(api: ApiContext, field: str, seq: int) -> None:
 
 
 def log_mismatch_error(field: str, reason: str) -> ApiError:
-    return ApiError(409, f"{reason}. Was the cluster restored from a backup?", code="OTHER_LOG", field=field)
+    message = f"{reason}. Was the cluster restored from a backup, or a person erased?"
+    return ApiError(409, message, code="OTHER_LOG", field=field)
 
 
 def next_page_url(call: Call, **parameters: object) -> str:

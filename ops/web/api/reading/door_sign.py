@@ -7,19 +7,22 @@ from collections.abc import Mapping, Sequence
 from itertools import chain
 from typing import Annotated, Final, NamedTuple
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
-from ops.terminal import time_zone
-from ops.web.api.endpoints import Endpoint, Input, Name
+from ops.config import time_zone
+from ops.services.json_types import Input
+from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error, not_found_error
 from ops.web.api.reading.common_parameters import DisplayName, TermState, select_term
+from ops.web.views.booking_limits import terms_being_prepared
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.term_calendar import YEARS
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
+from projections.rooms.queries.visibility import Reader
 
 _AHEAD: Final = dt.timedelta(days=7)
 _CACHED_MAX: Final = 4_096
@@ -33,12 +36,14 @@ class DayQuery(Input):
     term: Annotated[Name | None, Meta(description="By default, the terms that contain the date.")] = None
 
 
-class DayMeeting(Struct, omit_defaults=True):
+class DayMeeting(Struct, omit_defaults=True, kw_only=True):
+    """A meeting. A visitor gets no `faculty` and no `seats`."""
+
     start: Moment
     end: Moment
     program: str
     group: str | None
-    faculty: str
+    faculty: str | UnsetType = UNSET
     also: Annotated[Sequence[str], Meta(description="The names of cross-listed sections.")]
     term: str
     seats: Annotated[int | None, Meta(description="The enrollment on that date; omitted if none was given.")] = None
@@ -71,12 +76,14 @@ class _DayCache:
         self._api = api
         self._cached_days: dict[tuple[object, ...], _CachedDay] = {}
 
-    async def day(self, query: DayQuery) -> Day:
-        key, now = (query.term, query.room, query.date), time_zone.now()
+    async def day(self, query: DayQuery, reader: Reader) -> Day:
+        history = self._api.history
+        hidden_terms = None if reader.is_staff else frozenset(terms_being_prepared(history))
+        key, now = (query.term, query.room, query.date, hidden_terms), time_zone.now()
         slot = now.timestamp() // (60 * SLOT_MINUTES)  # meetings and days begin and end only between slots
         sign = self._cached_days.get(key)
         if sign is None or sign.slot != slot or self._is_outdated(sign):
-            day, rooms_by_term = await self._compute_day(query, now)
+            day, rooms_by_term = await self._compute_day(query, now, reader)
             if len(self._cached_days) >= _CACHED_MAX:
                 self._cached_days.clear()
             sign = self._cached_days[key] = _CachedDay(day, rooms_by_term, self._api.history.seq, slot)
@@ -86,7 +93,9 @@ class _DayCache:
         changes = self._api.follower.room_status.changes
         return any(changes.changed_since(sign.seq, term, rooms) != set() for term, rooms in sign.rooms_by_term.items())
 
-    async def _compute_day(self, query: DayQuery, now: dt.datetime) -> tuple[Day, Mapping[str, Sequence[str]]]:
+    async def _compute_day(
+        self, query: DayQuery, now: dt.datetime, reader: Reader
+    ) -> tuple[Day, Mapping[str, Sequence[str]]]:
         """Return the response, and the single rooms of each term that it depends on."""
         api, today = self._api, now.date()
         date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
@@ -100,7 +109,11 @@ class _DayCache:
         meetings = []
         for term, room in rooms.values():
             days = {day for day, names in terms_by_day.items() if term.name in names}
-            meetings += _room_meetings(api.history, term, room, days, today)
+            if reader.may_read_term(api.history, term.name):
+                meetings += _room_meetings(api.history, term, room, days, today)
+        if not reader.is_staff:
+            for meeting in meetings:
+                meeting.faculty, meeting.seats = UNSET, None
         meetings.sort(key=lambda meeting: (meeting.start, meeting.end))
         day = Day(
             room=next(room.id for _, room in rooms.values()),
@@ -117,7 +130,9 @@ async def get_day(call: Call, parameters: DayQuery) -> Day:
     """Return a room's meetings on one date, with the current and the next meeting."""
     if parameters.date is not None and parameters.date.year not in YEARS:
         raise invalid_field_error("date", f"expected a date in the years {YEARS[0]} to {YEARS[-1]}")
-    return await call.api.get_service(_DayCache).day(parameters)
+    if parameters.term is not None:
+        call.require_visible_term(parameters.term)
+    return await call.api.get_service(_DayCache).day(parameters, call.person.reader)
 
 
 async def _find_room_in_terms(
@@ -152,9 +167,9 @@ def _build_day_meeting(history: RequestHistory, term: str, meeting: DatedMeeting
     section, requirements = meeting.section, meeting.section.fit
     start, end = time_zone.local_interval(meeting.day, meeting.start, meeting.end)
     return DayMeeting(
-        start,
-        end,
-        section.program,
+        start=start,
+        end=end,
+        program=section.program,
         group=requirements.group or None,
         faculty=history.faculties[section.faculty_id],
         also=requirements.also,
@@ -172,4 +187,4 @@ def _find_room(term: TermState, text: str) -> Room | None:
     return match or next((room for room in term.rooms if normalize_name(room.id) == key), None)
 
 
-ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,)),)
+ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,), allows_visitors=True),)

@@ -9,16 +9,19 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager, suppress
 from typing import Annotated, Any, Final
 
-from msgspec import Meta, Raw, Struct
+from msgspec import Meta, Raw, Struct, json
 from starlette.responses import Response, StreamingResponse
 from starlette.types import Message, Receive, Scope, Send
 
+from ops.services.json_types import INTEGER_MAX, Input
 from ops.web.api.dispatcher import json_response, wants_event_stream
-from ops.web.api.endpoints import INTEGER_MAX, Endpoint, Input
+from ops.web.api.endpoints import Endpoint
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import EVENT_STREAM, ApiError, invalid_field_error, unavailable_error
 from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, Position, log_mismatch_error, require_seq_in_log
 from ops.web.api.reading.event_feed import EventFeed, LogUnreadable
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.visibility import Reader, withhold_notes
 
 STREAMS_MAX: Final = 100
 LONG_POLLS_MAX: Final = 1_000
@@ -111,6 +114,7 @@ async def list_events(call: Call, parameters: EventQuery) -> EventPage | Respons
 
     With `Accept: text/event-stream`, they arrive as server-sent events, and `Last-Event-ID` overrides `after`.
     Instead of a 503, such a request gets a stream that has only a comment and a `retry` field.
+    A faculty's token gets the events without the notes that lecturers wrote to other faculties.
     """
     api, request, after_seq = call.api, call.request, parameters.after
     readers = api.get_service(EventReaders)
@@ -161,6 +165,7 @@ async def _stream_events(call: Call, after_seq: int, parameters: EventQuery) -> 
 async def _wait_for_events(call: Call, after_seq: int, seconds: float) -> None:
     api, deadline_s = call.api, time.monotonic() + seconds
     while api.history.seq <= after_seq and not api.is_stopping() and (left_s := deadline_s - time.monotonic()) > 0:
+        api.follower.poll_quickly()
         await api.get_service(EventReaders).feed.wait(after_seq, min(left_s, CHECK_S))
         _check_access(call)
 
@@ -173,14 +178,27 @@ async def _read_events(call: Call, after_seq: int, limit: int) -> list[bytes]:
         raise unavailable_error("these events are still being read from the log") from None
     except LogUnreadable:
         raise unavailable_error("no log on this machine could be read; check them with `aulario log verify`") from None
-    _check_access(call)
-    return events
+    reader = _check_access(call).person.reader
+    if reader.reads_everything:
+        return events
+    return [_without_notes(call.api.history, reader, seq, event) for seq, event in enumerate(events, after_seq + 1)]
 
 
-def _check_access(call: Call) -> None:
-    call.without_revoked_principals()
+def _without_notes(history: RequestHistory, reader: Reader, seq: int, encoded_event: bytes) -> bytes:
+    # Decoding is slow, and a note is only in a lecturer's event, or in an amendment of the lecturer's booking.
+    if not history.is_by_requester(seq) and b'"amendments":' not in encoded_event:
+        return encoded_event
+    event = json.decode(encoded_event)
+    withhold_notes(history, reader, event)
+    return json.encode(event)
+
+
+def _check_access(call: Call) -> Call:
+    """Return the call with the principals that its token still has. Raises a 401 or 503."""
+    call = call.without_revoked_principals()
     call.api.require_current_data()
     call.api.require_recent_confirmation()
+    return call
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/events", list_events, errors=(409,), media_types=[EVENT_STREAM]),)

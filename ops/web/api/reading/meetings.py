@@ -7,16 +7,17 @@ from datetime import date
 from functools import lru_cache
 from typing import Annotated, Any, Final
 
-from msgspec import Meta, Struct, field
+from msgspec import UNSET, Meta, Struct, UnsetType, field
 from starlette.responses import Response
 
+from ops.config.time_zone import today
 from ops.services.calendars.calendar_sections import TermSections, select_sections
+from ops.services.json_types import Input
 from ops.services.timetable import TimetableFilters, timetable_row
-from ops.terminal.time_zone import today
 from ops.text.translations import get_translations
-from ops.web.api.endpoints import Endpoint, Input, Name
+from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, invalid_field_error
+from ops.web.api.problems import ApiError, invalid_field_error, not_found_error
 from ops.web.api.reading.common_parameters import (
     LIMIT_DEFAULT,
     AsOf,
@@ -35,6 +36,7 @@ from ops.web.views.feed_cache import MEDIA_TYPE, preload_calendar_library
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import Meeting, meeting_dates, weekly_timetable
 from projections.rooms.queries.upcoming import today_if_running
+from projections.rooms.queries.visibility import Reader
 
 _CACHED_MAX: Final = 8
 
@@ -56,8 +58,11 @@ class MeetingQuery(CalendarQuery):
     limit: Limit = LIMIT_DEFAULT
 
 
-class MeetingRow(Struct, omit_defaults=True):
-    """A weekly meeting. `day`, `start` and `end` are null if the room is allocated for the whole week."""
+class MeetingRow(Struct, omit_defaults=True, kw_only=True):
+    """A weekly meeting. `day`, `start` and `end` are null if the room is allocated for the whole week.
+
+    A visitor gets no `seats` and no `faculty`, and of the details only `title`.
+    """
 
     day: str | None
     start: str | None
@@ -66,8 +71,8 @@ class MeetingRow(Struct, omit_defaults=True):
     building: str
     program: str
     group: str | None
-    seats: int | None
-    faculty: str
+    seats: int | UnsetType | None = UNSET
+    faculty: str | UnsetType = UNSET
     weeks: str | None
     also: str | None
     dates: str | None
@@ -90,10 +95,10 @@ class _TimetableCache:
         self.meetings = lru_cache(_CACHED_MAX)(self._compute_meetings)
 
     def _compute_meetings(
-        self, term: str, seq: int, filters: TimetableFilters, first: date | None, with_past: bool
+        self, term: str, seq: int, is_closed: bool, filters: TimetableFilters, first: date | None, with_past: bool
     ) -> Sequence[Meeting]:
-        history = self._history
-        meetings = weekly_timetable(history, term, seq, **filters._asdict(), today=first, with_past=with_past)
+        history, at = self._history, None if is_closed else seq  # None gives the final state
+        meetings = weekly_timetable(history, term, at, **filters._asdict(), today=first, with_past=with_past)
         calendar = history.terms[term].calendar_at(seq)
         if not with_past or first is None or calendar is None or not calendar.has_past_days(first):
             return meetings
@@ -111,18 +116,25 @@ async def list_meetings(call: Call, parameters: MeetingQuery) -> MeetingPage:
     if parameters.whole_term and parameters.first:
         raise invalid_field_error("whole_term", "give either `from` or `whole_term`")
     term = await select_term(api, parameters.term, parameters.as_of)
+    call.require_visible_term(term.name, term.seq)
     filters = resolve_filter_names(api, term, parameters.room, parameters.building, parameters.program)
     if not term.is_opened:
         return MeetingPage(term.name, term.seq, None, [])
     seq = min(term.seq, api.history.terms[term.name].last_seq or term.seq)
-    first = None if parameters.whole_term else _first_day_to_show(parameters.first, term, is_closed=seq < term.seq)
+    is_closed = seq < term.seq
+    first = None if parameters.whole_term else _first_day_to_show(parameters.first, term, is_closed=is_closed)
     with_past = first is None or first < today()
-    meetings = api.get_service(_TimetableCache).meetings(term.name, seq, filters, first, with_past)
+    meetings = api.get_service(_TimetableCache).meetings(term.name, seq, is_closed, filters, first, with_past)
+    if call.is_visitor:
+        meetings = [meeting for meeting in meetings if not meeting.waits]
+        if parameters.program and not meetings:  # an empty list would confirm the name of a pending request
+            raise not_found_error("program", parameters.program)
     end, next_url = parameters.after + parameters.limit, None
     if end < len(meetings):
         scope = {"whole_term": "true"} if first is None else {"from": first}
         next_url = next_page_url(call, term=term.name, as_of=term.seq, after=end, **scope)
-    rows = [_meeting_row(api.history, meeting, seq) for meeting in meetings[parameters.after : end]]
+    reader = call.person.reader
+    rows = [_meeting_row(api.history, meeting, seq, reader) for meeting in meetings[parameters.after : end]]
     return MeetingPage(term.name, term.seq, next_url, rows)
 
 
@@ -139,9 +151,13 @@ def _first_day_to_show(requested_day: date | None, term: TermState, *, is_closed
     return requested_day
 
 
-def _meeting_row(history: RequestHistory, meeting: Meeting, seq: int) -> MeetingRow:
+def _meeting_row(history: RequestHistory, meeting: Meeting, seq: int, reader: Reader) -> MeetingRow:
     cells = timetable_row(history, meeting, get_translations("en"), seq)
     fields: dict[str, Any] = {name: cells.get(name) for name in MeetingRow.__struct_fields__}
+    if not reader.reads_everything:
+        fields["details"] = dict(reader.details_of(history.booking_by_number(meeting.request, seq))) or None
+    if not reader.is_staff:
+        del fields["seats"], fields["faculty"]
     return MeetingRow(**fields)
 
 
@@ -166,6 +182,6 @@ async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:
 
 
 ENDPOINTS: Final = (
-    Endpoint("GET", "/meetings", list_meetings, errors=(404, 409)),
+    Endpoint("GET", "/meetings", list_meetings, errors=(404, 409), allows_visitors=True),
     Endpoint("GET", "/calendar.ics", get_calendar, errors=(404, 409), media_types=[MEDIA_TYPE]),
 )

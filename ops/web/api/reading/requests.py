@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
+from functools import partial
 from typing import Annotated, Final, Literal, cast
 
 from msgspec import Meta, Struct, field
 
 from es.name_validation import ID_MAX
-from ops.services.room_requests import requested_break_name
-from ops.terminal.time_zone import today, utc_datetime
-from ops.web.api.endpoints import Endpoint, Input, Name
+from ops.config.time_zone import today, utc_datetime
+from ops.services.bookings.room_requests import requested_break_name
+from ops.services.json_types import Input
+from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import not_found_error
 from ops.web.api.reading.common_parameters import (
@@ -24,11 +26,12 @@ from ops.web.api.reading.common_parameters import (
     next_page_url,
 )
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
-from projections.rooms.domain.requirements import ANY, dated_span_text
+from projections.rooms.domain.requirements import dated_span_text
 from projections.rooms.domain.term_rules import DECLINED
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
-from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD
+from projections.rooms.queries.request_schedules import room_ids_of
+from projections.rooms.queries.requests import search_bookings
 
 Result = Literal["held", "confirmed", "denied", "rejected", "expired", "released", "closed"]
 
@@ -42,6 +45,14 @@ class RequestFilters(Input):
     pending: Annotated[bool, Meta(description="Only the requests that wait for a coordinator's answer.")] = False
     before: Annotated[Position, Meta(description="Only requests with a smaller `seq`.")] | None = None
     limit: Limit = LIMIT_DEFAULT
+
+
+class AssignmentRow(Struct):
+    """An account teaches the meetings that begin at these hours in these weeks. An empty list restricts nothing."""
+
+    account: str
+    hours: list[str]
+    weeks: list[str]
 
 
 class RequestRow(Struct, omit_defaults=True):
@@ -65,7 +76,10 @@ class RequestRow(Struct, omit_defaults=True):
     dates: Annotated[list[str] | None, Meta(description="Meetings given by date, or moved to another time.")] = None
     cancelled: Annotated[Sequence[str] | None, Meta(description="The days on which a series does not meet.")] = None
     details: Details = None
-    accounts: Annotated[Sequence[str] | None, Meta(description="The instructors' addresses; omitted if none.")] = None
+    accounts: Annotated[Sequence[str] | None, Meta(description="The instructors, except replaced ones.")] = None
+    assignments: Annotated[
+        list[AssignmentRow] | None, Meta(description="The periods of the instructors who teach only some meetings.")
+    ] = None
     name: Annotated[str | None, Meta(description="The displayed name, if it was changed.")] = None
     person: Annotated[str | None, Meta(description="The person or token that made the request.")] = None
     display_name: DisplayName = ""
@@ -86,11 +100,11 @@ class RequestPage(Struct):
 async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     """List requests and their current results, newest first.
 
-    A requester gets only their own, without details or accounts.
+    A requester gets only their own, with the details that they wrote. Faculties do not get each other's notes.
     """
     api, faculty, limit = call.api, parameters.faculty, parameters.limit
     is_requester = call.person.is_requester
-    search = api.follower.requests.search
+    search = partial(search_bookings, api.history, reader=call.person.reader)
     if faculty is not None and faculty not in (*api.history.faculties, *api.config.faculty_names()):
         raise not_found_error("faculty", faculty)
     matches = search(
@@ -101,13 +115,12 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
         before=parameters.before,
         limit=limit + 1,
         text=parameters.text,
-        today=today(),
         among=_candidates(call, only_pending=parameters.pending),
     )
     if not matches and not is_requester and parameters.program and not search(program=parameters.program, limit=1):
         raise not_found_error("program", parameters.program)
     next_url = next_page_url(call, before=matches[limit - 1].number) if len(matches) > limit else None
-    rows = [_request_row(api.history, lifecycle, with_details=not is_requester) for lifecycle in matches[:limit]]
+    rows = list(map(_request_row, matches[:limit]))
     return RequestPage(api.history.seq, next_url, rows)
 
 
@@ -119,31 +132,36 @@ def _candidates(call: Call, *, only_pending: bool) -> list[Booking] | None:
     return [booking for booking in own if booking.is_pending_request or not only_pending]
 
 
-def _request_row(history: RequestHistory, request: RequestLifecycle, *, with_details: bool) -> RequestRow:
-    requirements, booking = request.fit or ANY, history.booking_by_number(request.number)
+def _request_row(booking: Booking) -> RequestRow:
+    requirements = booking.requirements
     return RequestRow(
-        request.number,
-        request.transaction_id,
-        request.faculty_id,
-        request.faculty,
-        request.program,
-        request.group or None,
-        request.term,
-        cast(Result, request.result),
-        rooms=request.rooms if request.result in (HELD, CONFIRMED, CLOSED) else (),
+        booking.number,
+        booking.transaction_id,
+        booking.faculty_id,
+        booking.faculty,
+        booking.program,
+        requirements.group or None,
+        booking.term.name,
+        cast(Result, booking.reported_state),
+        rooms=room_ids_of(booking, today()) if booking.reported_state in (HELD, CONFIRMED, CLOSED) else (),
         hours=hour_texts(requirements.hours),
         weeks=week_texts(requirements.weeks),
         seats=requirements.seats or None,
-        decided=utc_datetime(request.decided.ts_us),
+        decided=utc_datetime(booking.decided_us),
         first=requirements.first or requirements.since or None,
         until=requirements.last or None,
         dates=list(map(dated_span_text, requirements.dates)) or None,
         cancelled=requirements.cancelled or None,
-        details=dict(requirements.details) or None if with_details else None,
-        accounts=requirements.accounts or None if with_details else None,
+        details=dict(requirements.details) or None,
+        accounts=requirements.accounts or None,
+        assignments=[
+            AssignmentRow(account, hour_texts(hours), week_texts(weeks))
+            for account, hours, weeks in requirements.assignments
+        ]
+        or None,
         name=requirements.name or None,
-        person=history.person(request.number),
-        display_name=request.display_label,
+        person=booking.author,
+        display_name=booking.name,
         owner=booking.owner or None,
         deadline=utc_datetime(booking.deadline_us) if booking.is_pending_request else None,
         rejection=_rejection_text(booking),
@@ -155,7 +173,8 @@ def _rejection_text(booking: Booking) -> str | None:
     """Return a coordinator's reason, or else the cause. A closure's reason is not meant for requesters."""
     if booking.rejection is None:
         return None
-    return booking.rejection.reason if booking.rejection.cause == DECLINED else booking.rejection.cause
+    cause, reason = booking.rejection
+    return reason if reason and cause == DECLINED else cause
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/requests", list_requests, errors=(404,), allows_requesters=True),)

@@ -9,9 +9,10 @@ from typing import Annotated, Final, Literal, cast
 
 from msgspec import Meta, Struct
 
-from ops.terminal import time_zone
+from ops.config import time_zone
+from ops.services.json_types import Input
 from ops.text.translations import get_translations
-from ops.web.api.endpoints import Endpoint, Input, Name
+from ops.web.api.endpoints import Endpoint, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import invalid_field_error
 from ops.web.api.reading.common_parameters import AsOf, TermState, resolve_filter_names, select_term
@@ -77,6 +78,7 @@ class _RoomStateCache:
 async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     """List the rooms of a term, or search for free ones."""
     term = await select_term(call.api, parameters.term or _default_term(call.api, parameters), parameters.as_of)
+    call.require_visible_term(term.name, term.seq)
     building = resolve_filter_names(call.api, term, building=parameters.building).building
     rooms = [
         RoomRow(room.id, room.building, cast(Kind, room.kind), room.seats or None, room.labels, cast(State, state))
@@ -86,6 +88,9 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
         and room.seats >= (parameters.seats or 0)
         and (parameters.has is None or has_feature(parameters.has, room.id, room.building, room.labels))
     ]
+    for row in rooms:
+        if call.is_visitor and row.state == "held":  # visitors do not see pending requests
+            row.state = "taken"
     last_open_seq = call.api.history.terms[term.name].last_seq if term.is_opened else None
     is_closed = last_open_seq is not None and last_open_seq < term.seq
     return RoomList(term.name, term.seq, rooms, last_open_seq if is_closed else None)
@@ -136,10 +141,11 @@ def _upcoming_hours_by_term(api: ApiContext, term: TermState, minutes: int) -> I
     end = max(end_time.replace(tzinfo=None), start + timedelta(minutes=1))
     terms = [term]
     for other in api.history.terms.values() if term.calendar else ():
-        if other.name != term.name and other.closed_seq is None and (calendar := other.calendar_at(term.seq)):
+        is_open = other.closed_seq is None or other.closed_seq > term.seq
+        if other.name != term.name and is_open and (calendar := other.calendar_at(term.seq)):
             terms.append(TermState(other.name, term.seq, True, other.catalog_at(term.seq).current_rooms, calendar))
     for searched_term in terms:
         yield from ((searched_term, hours) for hours in hours_between(start, end, searched_term.calendar))
 
 
-ENDPOINTS: Final = (Endpoint("GET", "/rooms", list_rooms, errors=(404, 409)),)
+ENDPOINTS: Final = (Endpoint("GET", "/rooms", list_rooms, errors=(404, 409), allows_visitors=True),)

@@ -10,9 +10,9 @@ import msgspec
 from msgspec import Meta
 
 from es.name_validation import normalize_nfc
-from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res
-from ops.services.room_requests import (
+from ops.services.bookings.hold import plan_hold_answer
+from ops.services.bookings.room_requests import (
     APPROVED_NOT_MOVED,
     REFUSED,
     UNKNOWN,
@@ -21,12 +21,13 @@ from ops.services.room_requests import (
     PlannedAnswer,
     plan_answer,
 )
+from ops.services.json_types import Input, to_api_receipt
 from ops.web.actions.answers import ANSWERS_MAX, answer_requests
-from ops.web.api.endpoints import Input, Name
+from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import forbidden_error, invalid_field_error, not_found_error, unavailable_error
+from ops.web.api.problems import input_error, invalid_field_error, not_found_error, unavailable_error
 from ops.web.api.writing.fields import FacultyId, validate_name
-from ops.web.api.writing.replies import plain_reason, refusal_error, require_result, to_api_receipt, wait_until_readable
+from ops.web.api.writing.replies import plain_reason, refusal_error, require_result, wait_until_readable
 from ops.web.api.writing.requests import (
     RequestPath,
     RequestResult,
@@ -35,7 +36,7 @@ from ops.web.api.writing.requests import (
     find_owned_booking,
     require_own_booking,
 )
-from projections.rooms.commands import ACCEPTED, Answer
+from projections.rooms.commands import ACCEPTED
 from projections.rooms.history.booking import Booking
 
 _Outcome = Literal["approved", "approved_not_moved", "rejected", "expired", "refused"]
@@ -76,18 +77,14 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
     api, faculty_id, transaction_id = call.api, faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
     if call.person.is_requester:
         require_own_booking(call, faculty_id, transaction_id)
-        if body.accept:
-            raise forbidden_error("a requester may withdraw a request, but not approve it")
     elif booking := find_owned_booking(api, faculty_id, transaction_id):
         return await _answer_request(call, booking, body)
-    else:
-        call.require_principal(principals.faculty(faculty_id))
+    answer = plan_hold_answer(call.person.actor, faculty_id, transaction_id, accept=body.accept).command
     if body.reason or body.room:
         raise invalid_field_error(
             "reason" if body.reason else "room", "applies only to a coordinator's answer to a request"
         )
     record = partial(call.record_in_audit_trail, "answered a proposal", transaction=transaction_id, accept=body.accept)
-    answer = Answer(transaction_id, faculty_id, body.accept)
     response = require_result(await api.commands.decide(faculty_id, answer, record, call.person))
     assert isinstance(response, Res), "an answer ends a proposal"
     return await build_request_result(api, faculty_id, response)
@@ -129,16 +126,14 @@ async def _answer_request(call: Call, booking: Booking, body: HoldAnswer) -> Req
 
 
 def _plan(call: Call, booking: Booking, answer: HoldAnswer, field_prefix: str = "") -> PlannedAnswer:
-    role = call.person.actor_for_faculty(booking.faculty_id) or principals.faculty(booking.faculty_id)
-    call.require_principal(role)
-    field = field_prefix + ("room" if answer.accept else "reason")
+    call.person.actor.role_for([booking.faculty_id])  # a 403 comes first
     if answer.reason if answer.accept else answer.room:
         raise invalid_field_error(field_prefix + "accept", "an approval takes no reason, and a rejection no room")
-    reason = validate_name(field, answer.reason) if answer.reason else ""
+    reason = validate_name(f"{field_prefix}reason", answer.reason) if answer.reason else ""
     try:
-        return plan_answer(booking, role, approve=answer.accept, reason=reason, room=answer.room or "")
+        return plan_answer(booking, call.person.actor, approve=answer.accept, reason=reason, room=answer.room or "")
     except InvalidAnswer as error:
-        raise invalid_field_error(field, str(error)) from None
+        raise input_error(error, field_prefix) from None
 
 
 async def _send(call: Call, planned: list[PlannedAnswer]) -> list[AnswerResult]:

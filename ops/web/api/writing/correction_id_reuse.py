@@ -13,8 +13,8 @@ from weakref import WeakValueDictionary
 
 import msgspec
 
+from ops.services.bookings.correct import TermCorrection
 from ops.web.api.handler_context import ApiContext
-from projections.rooms.commands import CorrectPlacements
 from projections.rooms.events import Corrected
 
 DIGESTS_MAX: Final = 100_000
@@ -42,7 +42,7 @@ class CorrectionCalls:
         """
         return self._locks.setdefault(correction_id, asyncio.Lock())
 
-    def was_event_caused_by_call(self, seq: int, digest: str, command: CorrectPlacements) -> bool:
+    def was_event_caused_by_call(self, seq: int, digest: str, correction: TermCorrection, reason: str) -> bool:
         """Return whether event `seq` answers the call that has this digest."""
         attribution, note = self._history.attribution(seq), self._history.event_summary(seq)
         if attribution is not None and attribution.request_digest:
@@ -51,8 +51,8 @@ class CorrectionCalls:
         if note is None or note.type != Corrected.__name__:
             return False
         logged = dict(note.body)
-        requested = {"closed": command.closes, "reopened": command.reopens, "amended": command.amendments}
-        if (logged["term"], logged["reason"]) != (command.term, command.reason):
+        requested = {"closed": correction.closes, "reopened": correction.reopens, "amended": correction.amendments}
+        if (logged["term"], logged["reason"]) != (correction.term, reason):
             return False
         if any(logged.get(name, 0) > len(items) for name, items in requested.items()):
             return False

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Annotated
+from collections.abc import Callable, Sequence
+from typing import Annotated, Any, Final
 
+import msgspec
 from msgspec import Meta
 
 from es.name_validation import ID_MAX, clean_text, find_name_error, normalize_nfc
-from ops.services.new_requests import validate_details
+from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.times import parse_dated_spans
+from ops.services.errors import InvalidInput
 from ops.web.api.endpoints import Name
-from ops.web.api.problems import invalid_field_error
+from ops.web.api.problems import input_error, invalid_field_error
 from projections.rooms.domain.catalog import SEATS_MAX
-from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
 from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, LABELS_ASKED_MAX, MEETINGS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, parse_meeting_times, parse_week_ranges
-from projections.rooms.domain.requirements import DatedSpan, NamedTexts, parse_dated_span
+from projections.rooms.domain.requirements import DatedSpan
 from projections.rooms.domain.term_calendar import InvalidDates
 
 _TIME = "[0-2][0-9]:[0-5][05]"
@@ -35,7 +37,9 @@ DateList = Annotated[
     list[Annotated[str, Meta(pattern=f"^[0-9]{{4}}-[0-9]{{2}}-[0-9]{{2}} {_TIME}-{_TIME}$")]],
     Meta(min_length=1, max_length=DATES_MAX, description="Meetings by date, such as `2026-10-14 08:00-09:50`."),
 ]
-Accounts = Annotated[list[str], Meta(description="All instructors' email addresses. They stay in the log permanently.")]
+Accounts = Annotated[
+    list[str], Meta(description="All instructors' email addresses. They stay in the log until they are erased.")
+]
 Details = Annotated[dict[str, str], Meta(max_length=DETAILS_MAX, description="Texts by name, such as `title`.")]
 
 
@@ -66,26 +70,32 @@ def parse_weeks(field: str, texts: Sequence[str] | None) -> Weeks | None:
 
 
 def parse_dates(field: str, texts: Sequence[str]) -> tuple[DatedSpan, ...]:
-    dates = []
-    for text in texts:
-        try:
-            dates.append(parse_dated_span(text))
-        except InvalidDates as error:
-            raise invalid_field_error(field, str(error)) from None
-        except ValueError:
-            raise invalid_field_error(field, f"{text} must end after it starts, and by 24:00") from None
-    return tuple(sorted(set(dates)))
-
-
-def parse_details(field: str, details: Mapping[str, str]) -> NamedTexts:
     try:
-        return validate_details(details.items())
-    except ValueError as error:
+        return parse_dated_spans(texts)
+    except InvalidDates as error:
         raise invalid_field_error(field, str(error)) from None
 
 
-def validate_accounts(field: str, addresses: list[str]) -> tuple[str, ...]:
+def parse_booking_fields(body: msgspec.Struct, prefix: str = "") -> BookingFields:
+    """Return the booking's fields in a request or an amendment. `prefix` is the path of a nested one. Raises a 422."""
+    values = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
+    for name, parse in _PARSERS.items():
+        if name in values:
+            values[name] = parse(prefix + name, values[name])
     try:
-        return parse_accounts(*addresses)
-    except InvalidAccounts as error:
-        raise invalid_field_error(field, str(error)) from None
+        return BookingFields.from_mapping(values)
+    except InvalidInput as error:
+        raise input_error(error, prefix) from None
+
+
+_PARSERS: Final[dict[str, Callable[[str, Any], object]]] = {
+    "dates": parse_dates,
+    "details": lambda _, details: tuple(details.items()),
+    "group": validate_name,
+    "hours": parse_hours,
+    "name": lambda field, name: name and validate_name(field, name),
+    "needs": validate_names,
+    "weeks": parse_weeks,
+    "wishes": validate_names,
+}
+"""The fields that JSON represents differently from `BookingFields`, or whose pasted text is cleaned."""

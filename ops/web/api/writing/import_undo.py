@@ -7,15 +7,16 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from ops.services.effect_records import PastMeetings, meeting_texts
+from ops.errors import OperationError
+from ops.services.bookings.effect_records import PastMeetings, meeting_texts
+from ops.services.json_types import Input
 from ops.text.translations import get_translations
-from ops.web.actions.import_undo import UndoJob, may_undo_import, preview_undo, read_import_changes
-from ops.web.api.endpoints import Input, Name
+from ops.web.actions.import_undo import UndoJob
+from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
-from projections.rooms.commands import TERM_CLOSED
+from ops.web.api.problems import unavailable_error
+from ops.web.api.writing.section_import_job import import_error
 from projections.rooms.queries.import_changes import ImportChange, Obstacle, UndoAction
-from projections.rooms.queries.undo import UndoRefused
 
 
 class ImportPath(Input):
@@ -45,24 +46,18 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     A booking that was changed since, or whose former room is not free, is left alone. Meetings that have ended since
     the import stay as they were. After a 503, repeat the call.
     """
-    api, import_id = call.api, parameters.id
-    job = UndoJob(api.config, api.follower, api.workers, call.person, api.history.seq, parameters.whole_term)
+    job = UndoJob(call.api.config, call.api.follower, call.api.workers, call.person)
     try:
-        imported = await read_import_changes(api.workers, api.history, import_id, whole_term=parameters.whole_term)
-    except UndoRefused as refusal:
-        if refusal.conflict is not None:
-            raise ApiError(409, str(refusal), code=TERM_CLOSED) from None
-        raise ApiError(404, f"{refusal}. {get_translations('en')('import_undo.older')}", field="id") from None
-    if not may_undo_import(call.person, imported):
-        raise forbidden_error(f"the token {call.token.name} does not act for every faculty of this import")
-    if (plan := await preview_undo(api.config, api.history, imported, call.person)) is None:
-        raise unavailable_error("no log on this machine can be read")
-    outcome: list[ImportChange] | None = plan.all_changes()
-    if plan.steps and not parameters.dry_run:
-        call.record_in_audit_trail("undid an import", term=imported.term, id=import_id)
-        outcome = await job.run(imported, plan)
-    if outcome is None:
-        raise unavailable_error("the undo is incomplete, because the servers did not answer; repeat the call")
+        preview = await job.preview(parameters.id, whole_term=parameters.whole_term)
+    except OperationError as error:
+        raise import_error(error) from None
+    imported, outcome = preview.imported, preview.plan.all_changes()
+    if preview.plan.steps and not parameters.dry_run:
+        call.record_in_audit_trail("undid an import", term=imported.term, id=parameters.id)
+        try:
+            outcome = await job.send(preview)
+        except OperationError as error:  # only a 503 allows that something was changed
+            raise unavailable_error(f"the undo is incomplete: {error}") from None
     warning = get_translations("en")("import_undo.not_activated") if imported.needs_upgrade else None
     return ImportUndoResult(imported.term, list(map(_to_undone_change, outcome)), warning)
 

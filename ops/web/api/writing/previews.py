@@ -5,7 +5,7 @@ from __future__ import annotations
 from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms.wire.schema import Res
-from ops.services.correction_effects import BookingCommand, DryRunResult
+from ops.services.bookings.correction_effects import BookingCommand, DryRunResult
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import unavailable_error

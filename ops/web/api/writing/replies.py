@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, TypeVar
+from typing import Final, TypeVar
 
-import msgspec
-from msgspec import Meta
-
-from nodes.rooms.wire import messages
 from nodes.rooms.wire.messages import FAILED, NOT_RETRIED, UNKNOWN, Res
 from ops.web.api.handler_context import ApiContext
 from ops.web.api.problems import ApiError, unavailable_error
@@ -24,19 +20,6 @@ _STATUSES: Final[dict[str | None, int]] = {
 """The HTTP status of each final refusal, if it is not 409."""
 
 Reply = TypeVar("Reply")
-
-
-class Receipt(msgspec.Struct):
-    """The event in the log that records a result."""
-
-    epoch: int
-    seq: int
-    hash: str
-    copies: Annotated[int, Meta(description="The number of servers that have the event on disk.")]
-
-
-def to_api_receipt(receipt: messages.Receipt | None) -> Receipt | None:
-    return None if receipt is None else Receipt(*receipt)
 
 
 def plain_reason(response: Res) -> str | None:

@@ -11,19 +11,23 @@ from msgspec import Meta
 
 from es.name_validation import normalize_nfc
 from nodes.rooms import principals
-from nodes.rooms.catalog_file import configured_calendars
-from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.rooms.configured_machine import configured_calendars
+from nodes.rooms.wire.schema import Res
+from ops.config.time_zone import utc_datetime
+from ops.services.bookings.book import NewBooking, plan_booking
+from ops.services.bookings.hold import plan_hold
+from ops.services.bookings.new_requests import booked_times
+from ops.services.bookings.room_requests import requested_break_name
+from ops.services.bookings.submit import ignored_requirements_warning
+from ops.services.days import DayRange
 from ops.services.imports.bulk_submit import current_rooms
-from ops.services.new_requests import apply_date_range, booked_times
-from ops.services.room_requests import build_room_request, requested_break_name
-from ops.services.server_requests import build_hold_request
-from ops.services.submit import ignored_requirements_warning
-from ops.services.term_dates import find_term_calendar
-from ops.terminal.time_zone import utc_datetime
+from ops.services.json_types import Input, Receipt, to_api_receipt
+from ops.services.plans import LoadedHistory
+from ops.services.terms.term_dates import find_term_calendar
 from ops.text.amendments import summarize_meetings
 from ops.text.translations import get_translations
 from ops.web.actions.commands import wait_for_request_number
-from ops.web.api.endpoints import Input, Name
+from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, invalid_field_error, not_found_error
 from ops.web.api.writing.fields import (
@@ -35,28 +39,16 @@ from ops.web.api.writing.fields import (
     Labels,
     Seats,
     WeekList,
-    parse_dates,
-    parse_details,
-    parse_hours,
-    parse_weeks,
-    validate_accounts,
+    parse_booking_fields,
     validate_name,
-    validate_names,
 )
-from ops.web.api.writing.replies import (
-    Receipt,
-    not_yet_readable_error,
-    plain_reason,
-    require_result,
-    to_api_receipt,
-    wait_until_readable,
-)
+from ops.web.api.writing.replies import not_yet_readable_error, plain_reason, require_result, wait_until_readable
 from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, RULE_VIOLATION, Proposal, Reserve
-from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
-from projections.rooms.domain.requirements import ANY, Requirements, dated_span_text
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.domain.requirements import dated_span_text
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history import store
 from projections.rooms.history.booking import Booking
 
@@ -117,30 +109,26 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     and its meeting times, and gets `HELD` until a coordinator answers, unless the room needs no approval.
     """
     api, faculty_id = call.api, faculty_id_from_path(call.api, parameters)
-    if not call.person.is_requester:
+    if not call.person.is_requester:  # a 403 comes first
         call.require_principal(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
-    transaction_id = validate_name("id", parameters.id)
-    if not body.classrooms and not body.labs:
-        raise invalid_field_error("classrooms", "request at least one classroom or lab")
-    program, term = validate_name("program", body.program), api.term(body.term)
-    request = ProgramRequest(
-        program,
-        body.classrooms,
-        body.labs,
-        term,
-        transaction_id,
+    actor, term = call.person.actor, api.term(body.term)
+    booking = NewBooking(
+        id=validate_name("id", parameters.id),
+        faculty=faculty_id,
+        program=validate_name("program", body.program),
+        term=term,
+        classrooms=body.classrooms,
+        labs=body.labs,
         partial=body.partial,
-        fit=_parse_requirements(body, _term_calendar(api, term)),
+        fields=parse_booking_fields(body),
+        days=DayRange(body.first, body.until, body.on, body.whole_term),
     )
-    if body.room is not None or call.person.is_requester:
-        room = _require_single_room(api, term, body)
-        if call.person.is_requester:
-            return await _ask_for_room(call, faculty_id, request, room)
-        labs = int(room.kind == LAB)
-        request = request._replace(classrooms=1 - labs, labs=labs, planned=room.id, planned_only=True)
-    if body.hold:
-        return await _hold_rooms(call, faculty_id, request)
-    if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
+    if body.room is not None or actor.owner:
+        booking.room = _require_single_room(api, term, body)
+    if body.hold or actor.owner:
+        return await _hold_rooms(call, booking)
+    request, transaction_id = plan_booking(LoadedHistory(api.history), api.config, actor, booking).command, booking.id
+    if awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record_in_audit_trail, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
     response = require_result(await api.commands.send_room_request(faculty_id, request, record, call.person))
@@ -179,54 +167,8 @@ def _require_single_room(api: ApiContext, term: str, body: RoomRequest) -> Room:
     raise not_found_error("room", body.room)
 
 
-async def _ask_for_room(call: Call, faculty_id: int, request: ProgramRequest, room: Room) -> RequestResult:
-    assert request.term is not None and request.transaction_id is not None
-    if call.api.history.rules(request.term) is None:  # its servers may be too old to know requesters
-        raise ApiError(409, "the term does not accept requests; ask an operator to set its rules", code=RULE_VIOLATION)
-    reserve = build_room_request(
-        call.api.config, faculty_id, request.term, room, request.program, request.fit or ANY, request.transaction_id
-    )
-    result = await _send_reserve(call, request, reserve, "asked for rooms")
-    result.owner = call.person.owner
-    booking = find_owned_booking(call.api, faculty_id, request.transaction_id)
-    if booking is not None and booking.owner == result.owner:
-        result.break_name = requested_break_name(booking)
-    return result
-
-
 def _term_calendar(api: ApiContext, term: str) -> TermCalendar | None:
     return find_term_calendar(api.history, term, configured_calendars(api.config))
-
-
-def _parse_requirements(body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
-    if body.weeks and not body.hours:
-        raise invalid_field_error("weeks", "weeks need hours")
-    requirements = Requirements(
-        seats=body.seats,
-        needs=validate_names("needs", body.needs),
-        wishes=validate_names("wishes", body.wishes),
-        hours=parse_hours("hours", body.hours) or (),
-        group=validate_name("group", body.group) if body.group else "",
-        weeks=parse_weeks("weeks", body.weeks) or 0,
-        dates=parse_dates("dates", body.dates or ()),
-        details=parse_details("details", body.details),
-        accounts=validate_accounts("accounts", body.accounts),
-    )
-    return _apply_date_fields(requirements, body, calendar)
-
-
-def _apply_date_fields(requirements: Requirements, body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
-    if body.on and (body.first or body.until):
-        raise invalid_field_error("on", "cannot be combined with from or until")
-    if body.whole_term and (body.first or body.on):
-        raise invalid_field_error("whole_term", "cannot be combined with from or on")
-    first, last = body.first or body.on, body.until or body.on
-    try:
-        return apply_date_range(requirements, calendar, first, last, whole_term=body.whole_term)
-    except InvalidDates as error:
-        is_last_wrong = not first or bool(last and calendar and first in calendar and last not in calendar)
-        field = "dates" if body.dates else "on" if body.on else "until" if is_last_wrong else "from"
-        raise invalid_field_error(field, str(error)) from None
 
 
 def _add_dates_to_result(result: RequestResult, times: DatedTimes | None) -> RequestResult:
@@ -236,7 +178,7 @@ def _add_dates_to_result(result: RequestResult, times: DatedTimes | None) -> Req
     return result
 
 
-def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> bool:
+def awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> bool:
     """Return whether rooms are held for a person's answer, rather than briefly for the faculty's."""
     history = api.history
     return api.config.timing.ack_timeout_ms != HOLD_MS_MAX and any(
@@ -245,16 +187,22 @@ def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> boo
     )
 
 
-async def _hold_rooms(call: Call, faculty_id: int, request: ProgramRequest) -> RequestResult:
-    api = call.api
-    if (program_id := api.history.find_program_id(faculty_id, request.program)) is None:
-        detail = f"{request.program} has never asked for rooms; send its first request without hold"
-        raise ApiError(409, detail, field="hold")
-    reserve = build_hold_request(api.config, faculty_id, program_id, request)
-    return await _send_reserve(call, request, reserve, "had rooms held")
+async def _hold_rooms(call: Call, booking: NewBooking) -> RequestResult:
+    api, owner = call.api, call.person.owner
+    reserve = plan_hold(LoadedHistory(api.history), api.config, call.person.actor, booking).command
+    if not owner:
+        return await _send_reserve(call, reserve, "had rooms held")
+    if api.history.rules(reserve.term) is None:  # its servers may be too old to know requesters
+        raise ApiError(409, "the term does not accept requests; ask an operator to set its rules", code=RULE_VIOLATION)
+    result = await _send_reserve(call, reserve, "asked for rooms")
+    result.owner = owner
+    logged = find_owned_booking(api, booking.faculty, booking.id)
+    if logged is not None and logged.owner == owner:
+        result.break_name = requested_break_name(logged)
+    return result
 
 
-async def _send_reserve(call: Call, request: ProgramRequest, reserve: Reserve, act: str) -> RequestResult:
+async def _send_reserve(call: Call, reserve: Reserve, act: str) -> RequestResult:
     """Send a request whose proposal, if it gets one, waits for a person's answer."""
     api, faculty_id = call.api, reserve.faculty_id
     record = partial(call.record_in_audit_trail, act, faculty=faculty_id, transaction=reserve.transaction_id)
@@ -268,7 +216,7 @@ async def _send_reserve(call: Call, request: ProgramRequest, reserve: Reserve, a
         reply.transaction_id,
         "HELD",
         code=None,
-        reason=ignored_requirements_warning(request, reply),
+        reason=ignored_requirements_warning(reserve, reply),
         rooms=rooms,
         receipt=None,
         until=deadline,
@@ -278,12 +226,9 @@ async def _send_reserve(call: Call, request: ProgramRequest, reserve: Reserve, a
 
 async def build_request_result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
     await wait_until_readable(api, response.receipt.seq if response.receipt else 0)
-    lifecycles = [
-        lifecycle
-        for lifecycle in api.follower.requests.find_by_id(response.transaction_id)
-        if lifecycle.faculty_id == faculty_id
-    ]
-    if response.status == ACCEPTED and lifecycles and lifecycles[-1].result == store.RELEASED:
+    bookings = api.history.bookings_with_id(response.transaction_id, faculty_id)
+    booking = bookings[-1] if bookings else None
+    if response.status == ACCEPTED and booking and booking.reported_state == store.RELEASED:
         # The servers repeat the first result, which names rooms that others may have by now.
         return RequestResult(
             response.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
@@ -297,9 +242,9 @@ async def build_request_result(api: ApiContext, faculty_id: int, response: Res) 
         receipt=to_api_receipt(response.receipt),
         until=None,
     )
-    if lifecycles and (rejection := api.history.booking_by_number(lifecycles[-1].number).rejection):
+    if booking and (rejection := booking.rejection):
         # The servers' reply is the same for every cause, which only the event records.
         result.reason = get_translations("en")(f"story.request_{rejection.cause}", reason=rejection.reason)
-    if response.status != ACCEPTED or not lifecycles:
+    if response.status != ACCEPTED or booking is None:
         return result
-    return _add_dates_to_result(result, booked_times(lifecycles[-1].fit, _term_calendar(api, lifecycles[-1].term)))
+    return _add_dates_to_result(result, booked_times(booking.requirements, booking.calendar))

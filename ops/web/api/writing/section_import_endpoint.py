@@ -11,16 +11,16 @@ from typing import Annotated, Final
 import msgspec
 from msgspec import Meta
 
-from nodes.imports.faculty_lookup import FacultyResolver
-from nodes.rooms import principals
-from ops.web.actions.imports import requestable_faculties
-from ops.web.api.endpoints import Input, Name
+from ops.errors import OperationError
+from ops.services.imports.section_import import SectionsToImport, check_sections
+from ops.services.imports.section_list_parser import SectionList
+from ops.services.imports.section_results import ImportResult
+from ops.services.json_types import Input
+from ops.services.plans import LoadedHistory
+from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError, forbidden_error, unavailable_error
-from ops.web.api.writing.section_import_job import SectionImport
-from ops.web.api.writing.section_list_parser import SectionList, cell_text
-from ops.web.api.writing.section_results import ImportResult
-from projections.rooms.commands import TERM_CLOSED
+from ops.web.api.problems import ApiError, unavailable_error
+from ops.web.api.writing.section_import_job import SectionImport, import_error
 
 WAIT_S: Final = 19.0
 """Keeps a call under 20 seconds, because clients often give up after 30."""
@@ -47,28 +47,27 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     Needs `program:F/*` for each faculty in the list and, to amend requests, an operator or `faculty:F`. After a 503 the
     import continues; send the same list again for its result.
     """
-    api, resolver = call.api, FacultyResolver(call.api.config.faculty_names())
-    if not requestable_faculties(api.config, call.person):
-        raise forbidden_error(f"the token {call.token.name} does not act for the programs of any faculty (program:F/*)")
-    numbers = (resolver.find_id(cell_text(faculty)) for faculty in {row.faculty for row in body.sections})
-    faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
-    for faculty_id in sorted(faculty_ids):
-        call.require_principal(principals.program(faculty_id))
-    term = api.term(parameters.term)
-    if term in api.history.terms and api.history.terms[term].closed_seq is not None:
-        raise ApiError(409, f"the term {term} is closed", code=TERM_CLOSED, field="term")
-    key = sha256(msgspec.json.encode((call.token.hash, parameters, body))).digest()
-    job = SectionImport(
-        call,
-        term,
+    sections = SectionsToImport(
+        parameters.term,
         body.sections,
-        faculty_ids,
         keeps_existing=parameters.keep,
-        is_preview=parameters.plan,
         whole_term=parameters.whole_term,
         releases_missing=parameters.release_missing,
         list_name=parameters.list_name or "",
     )
+    return await run_import(call, sections, is_preview=parameters.plan)
+
+
+async def run_import(call: Call, sections: SectionsToImport, *, is_preview: bool) -> ImportResult:
+    """Start an import or attach to an identical one, and wait for its result. Raises ApiError."""
+    api = call.api
+    try:
+        faculty_ids = check_sections(LoadedHistory(api.history), api.config, call.person.actor, sections)
+    except OperationError as error:
+        raise import_error(error) from None
+    api.term(sections.term)
+    key = sha256(msgspec.json.encode((call.token.hash, sections, is_preview))).digest()
+    job = SectionImport(call, sections, faculty_ids, is_preview)
     return await api.get_service(RunningImports).start_and_wait(key, job)
 
 
@@ -84,7 +83,7 @@ class RunningImports:
         task = self._imports_by_key[key][1] if key in self._imports_by_key else self._start_import(key, job)
         await asyncio.wait([task], timeout=WAIT_S)
         if not task.done():
-            raise unavailable_error("the import is still running")
+            raise unavailable_error("the import is still running", "IN_PROGRESS")
         self._forget_import(key, task)
         if isinstance(result := task.result(), ApiError):
             raise result

@@ -1,1 +1,4 @@
-"""Internal: sign-in with OpenID Connect. Only `provider` imports Authlib, and is loaded only if `[web.oidc]` is set."""
+"""Internal: sign-in with OpenID Connect.
+
+Only `provider` and `authlib_client` import Authlib, and they are loaded only if `[web.oidc]` is set.
+"""

@@ -19,7 +19,8 @@ from starlette.responses import RedirectResponse, Response
 from nodes.config.oidc import CALLBACK_PATH
 from ops.text.translations import get_translations
 from ops.web.authentication import SESSION_S, UserSessions
-from ops.web.authentication.oidc.errors import SignInRefused, SignInUnavailable
+from ops.web.authentication.oidc.claims import describe_claims, explain_rules
+from ops.web.authentication.oidc.errors import SignInRefused, SignInUnavailable, UnverifiableToken
 from ops.web.routes import Access, PageRoute
 from ops.web.security_middleware import allow_external_redirect
 from ops.web.sessions import (
@@ -47,22 +48,28 @@ def build_routes(render_form: Page) -> Sequence[PageRoute]:
 
     async def run_step(step: _Step, request: Request) -> Response:
         sessions: UserSessions = request.state.sessions
-        if sessions.oidc.settings is None:
+        if (settings := sessions.oidc.settings) is None:
             raise HTTPException(404)
         translate = get_translations(preferred_language(request))
         request.state.return_url = "/"
+        request.state.claims = {}
         try:
             return await step(request, sessions)
         except SignInUnavailable as error:
             sessions.oidc.record_error(error)
-            problem = translate("session.unavailable", reason=str(error))
+            problem = translate("session.unavailable", reason=sessions.oidc.public_message(error))
             # After a 503, a load balancer would repeat a used code on another machine, and move all users there.
-            return render_form(request, 502, request.state.return_url, problem=problem)
+            status = 403 if isinstance(error, UnverifiableToken) else 502
+            return render_form(request, status, request.state.return_url, problem=problem)
         except SignInRefused as error:
             problem = translate(f"session.refused.{error.reason}", **error.fields)
-            response = render_form(request, 403, request.state.return_url, problem=problem)
+            claims = request.state.claims
+            response = render_form(
+                request, 403, request.state.return_url, problem=problem, claims=describe_claims(claims)
+            )
             if error.reason != "unknown_state":
-                logging.getLogger(__name__).warning("refused a sign-in: %s %r", error.reason, error.fields)
+                rules = f"; {explain_rules(settings, claims)}" if claims else ""
+                logging.getLogger(__name__).warning("refused a sign-in: %s %r%s", error.reason, error.fields, rules)
                 force_next_login(request, response)
             return response
 
@@ -98,7 +105,7 @@ async def _finish(request: Request, sessions: UserSessions) -> Response:
     except BadData:
         raise SignInRefused("unknown_state") from None
     request.state.return_url = return_url
-    claims = await sessions.oidc.provider().finish(request, saved)
+    claims = request.state.claims = await sessions.oidc.provider().finish(request, saved)
     response = RedirectResponse(return_url, 303)
     set_cookie(request, response, cookie_name(request), sessions.oidc.sign_in(claims), SESSION_S)
     response.delete_cookie(name, CALLBACK_PATH)

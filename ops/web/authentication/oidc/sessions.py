@@ -11,7 +11,6 @@ import logging
 import secrets
 import time
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -27,16 +26,24 @@ from ops.cluster.grants.store import GrantStore
 from ops.cluster.session_key import SESSION_KEY_FILE, SESSION_KEY_OWNER, SessionKey, read_session_key
 from ops.web.authentication.audit_trail import AuditTrail
 from ops.web.authentication.cookies import SESSION_S, SignedOutCookies
-from ops.web.authentication.oidc.claims import Claims, account_from_claims, has_requester_claims
+from ops.web.authentication.oidc.claims import (
+    Claims,
+    account_from_claims,
+    describe_claims,
+    explain_rules,
+    has_requester_claims,
+)
 from ops.web.authentication.oidc.errors import SignInRefused, SignInUnavailable
+from ops.web.authentication.oidc.job import SignInJob
 from ops.web.authentication.roles import RoleResolver
-from ops.web.authentication.user import BLOCKED, OTHER_SUBJECT, OidcSession, SignedInUser
+from ops.web.authentication.user import BLOCKED, NO_ROLE, OTHER_SUBJECT, OidcSession, SignedInUser
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 
 if TYPE_CHECKING:
     from ops.web.authentication.oidc.provider import ProviderClient
 
 COOKIE_PREFIX: Final = "oidc1_"
+_REMEMBERED_SESSIONS_MAX: Final = 1_000
 
 
 class OidcSessions:
@@ -52,7 +59,8 @@ class OidcSessions:
         self._audit_trail = audit_trail
         self._signed_out = SignedOutCookies(directory)
         self._provider: ProviderClient | None = None
-        self._job = JobStatus()
+        self._job = SignInJob(self._read_credentials, self._check_provider)
+        self._claims_by_session: dict[str, dict[str, str]] = {}
 
     @property
     def settings(self) -> OidcConfig | None:
@@ -77,9 +85,18 @@ class OidcSessions:
         person = self._user_for_session(session)
         if person.refusal in (BLOCKED, OTHER_SUBJECT):
             raise SignInRefused(person.refusal, account=account)
+        if person.refusal == NO_ROLE:
+            logging.getLogger(__name__).warning("%s has no role: %s", account, explain_rules(settings, claims))
+            self._claims_by_session[session.id] = describe_claims(claims)
+            if len(self._claims_by_session) > _REMEMBERED_SESSIONS_MAX:
+                del self._claims_by_session[next(iter(self._claims_by_session))]
         if person.identities:
             self._audit_trail.record(person, "signed in")
         return COOKIE_PREFIX + self.signer("session").dumps(session)
+
+    def received_claims(self, session: OidcSession) -> dict[str, str]:
+        """Return the claims of a recent session without a role. They are kept only in this process's memory."""
+        return self._claims_by_session.get(session.id, {})
 
     def user_for_cookie(self, cookie: str) -> SignedInUser | None:
         session = self.verify_cookie(cookie)
@@ -172,19 +189,35 @@ class OidcSessions:
     # -- monitoring
 
     def record_error(self, error: SignInUnavailable) -> None:
-        if not self._job.failing or self._job.last_error != str(error):  # any visitor can repeat it
-            logging.getLogger(__name__).warning("could not sign in with OpenID Connect: %s", error)
-        self._job.record_error(str(error))
+        self._provider = None  # the fix may change the provider's metadata or the CA file
+        self._job.record_failure(error)
 
     def job(self) -> JobStatus:
-        """Return the outcome of the last sign-in, or the error that this machine's files would give the next one."""
-        job = replace(self._job)
-        try:
-            self._read_client_secret()
-            self.load_key()
-        except SignInUnavailable as error:
-            job.record_error(str(error))
-        return job
+        return self._job.status()
+
+    def public_message(self, error: SignInUnavailable) -> str:
+        """Return an error's message without this machine's paths, which visitors must not see."""
+        settings = self._require_settings()
+        names_by_path = {
+            settings.client_secret_file: "web.oidc.client_secret_file",
+            settings.ca: "web.oidc.ca",
+            self._directory / SESSION_KEY_FILE: "<session key file>",
+        }
+        message = str(error)
+        for path, name in names_by_path.items():
+            if path is not None:
+                message = message.replace(str(path), name)
+        return message
+
+    def _read_credentials(self) -> object:
+        """Return the settings and files that a connection to the provider and a new session need."""
+        settings = self._require_settings()
+        return settings.issuer, settings.client_id, settings.ca, self._read_client_secret(), self.load_key()
+
+    async def _check_provider(self) -> None:
+        self._provider = None
+        await self.provider().check()
+        self.check_format_level()
 
     def key_digests(self) -> dict[str, str]:
         with suppress(SignInUnavailable):  # `job` reports it

@@ -9,5 +9,5 @@ To add a page:
 2. Add its texts to `ops/data/web.en.toml` and `ops/data/web.es.toml`.
 3. Add the routes to `ops/web/rooms/app.py`, with a `NavigationEntry` if the page belongs in the menu.
    Each is a `PageRoute`, which declares who may use it. A page changes things through a `PageAction`.
-4. Test it in `tests/web`, add it to `SCREENS` in `tests/web/test_screens.py`, and describe it in docs/use/web.md.
+4. Test it in `tests/web`, add it to `SCREENS` in `tests/web/test_screens.py`, and describe it in docs/use/registrar.md.
 """

@@ -87,7 +87,8 @@ def pending_decision_groups(
 def _section_row(section: PendingSection, person: SignedInUser | None, translate: Translations) -> DecisionRow:
     action, url = "show", f"/solicitudes/{section.request}"
     dismiss_url = None
-    if principal_for_faculty(person, section.faculty_id) is not None:
+    # For a removed person's booking, the choice between a successor and cancelling is on its page.
+    if principal_for_faculty(person, section.faculty_id) is not None and not section.removed_account:
         dismiss_url = f"{url}/descartar?volver=hoy" if section.is_denied else None
         if section.larger is not None:
             action, url = "move", f"{url}/cambiar?inscritos={section.fit.seats}"

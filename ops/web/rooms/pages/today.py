@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
-from ops.terminal import time_zone
+from ops.config import time_zone
 from ops.text.dates import date_in_words
 from ops.text.today import term_position_in_words
 from ops.text.translations import Translations
@@ -26,11 +26,11 @@ from ops.web.rooms.pages.approvals.answers import ResultStore, pending_requests_
 from ops.web.rooms.pages.bookings.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, pending_decision_groups, user_faculty_ids
 from ops.web.rooms.pages.tour import LIST_PATH, tour_links
-from ops.web.rooms.views.links import free_rooms_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
 from ops.web.shared_refreshes import REFRESH_HEADER
+from ops.web.views.links import free_rooms_url
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.availability import DayAvailability

@@ -13,10 +13,10 @@ from starlette.responses import Response
 from ops.config.directory import tour_list_path
 from ops.web.actions.commands import CLOSE, operator_principal
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.views.downloads import attachment_response
-from ops.web.rooms.views.links import BOOKING_PATH, request_url, url_with_query
 from ops.web.routes import Access, PageRoute
 from ops.web.server import translations_for
+from ops.web.views.downloads import attachment_response
+from ops.web.views.links import BOOKING_PATH, request_url, url_with_query
 from projections.rooms.queries.overview import Overview
 
 LIST_PATH: Final = "/ejemplos/cambios.csv"

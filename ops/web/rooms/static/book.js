@@ -3,14 +3,16 @@
 import { fetched } from "/static/live.js";
 
 const DELAY_MS = 250;
-const WITHOUT_EFFECT = ["titulo", "contacto", "nota", "aula"];
+const PRIVATE = ["contacto", "nota"]; // never in a URL, which proxies log
+const WITHOUT_EFFECT = ["titulo", "aula", ...PRIVATE];
 
 const form = document.getElementById("booking");
 const { desde: start, hasta: end } = form.elements;
 let previousStart = start.valueAsNumber;
 let timer = 0;
 
-const address = () => `/pedir/aula?${new URLSearchParams([...new FormData(form)].filter(([, value]) => value))}`;
+const fields = () => [...new FormData(form)].filter(([name, value]) => value && !PRIVATE.includes(name));
+const address = () => `/pedir/aula?${new URLSearchParams(fields())}`;
 
 /** Update the heading, the errors and, unless the user is choosing among them, the rooms. */
 async function refresh({ keepsRooms }) {

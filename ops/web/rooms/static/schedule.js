@@ -64,7 +64,7 @@ schedule.addEventListener("keydown", (event) => {
 
 schedule.addEventListener("focusin", ({ target }) => target.closest("[data-row]") && setTabStop(target));
 isWide.addEventListener("change", () => setTabStop());
-document.getElementById("keys")?.toggleAttribute("hidden", !isWide.matches);
+document.getElementById("keys")?.removeAttribute("hidden");
 
 // --- The current time
 

@@ -18,6 +18,7 @@ from prometheus_client import CollectorRegistry, Gauge
 from nodes.config.cluster import http_address
 from nodes.process.errors import BindFailed
 from nodes.process.exporter import CONNECTIONS_MAX, REQUEST_BYTES_MAX, HttpExporter
+from nodes.process.host_names import unresolved_names
 from nodes.process.version import version
 from tests.waiting import WITHIN_S
 
@@ -80,7 +81,8 @@ def test_metrics_come_only_from_the_given_registry(exporter: HttpExporter) -> No
 
 def test_status_returns_the_node_status_and_the_version(exporter: HttpExporter) -> None:
     status, text = fetch(exporter, "/status")
-    assert (status, json.loads(text)) == (200, {"kind": "server", "name": "Año", "version": version()})
+    expected = {"kind": "server", "name": "Año", "version": version(), "unresolved_names": unresolved_names()}
+    assert (status, json.loads(text)) == (200, expected)
 
 
 def test_probes_reflect_the_node_state(exporter: HttpExporter, node: Node) -> None:

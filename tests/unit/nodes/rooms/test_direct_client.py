@@ -1,5 +1,6 @@
-"""The direct client keeps the order of its requests when the primary restarts."""
+"""A kept connection gives each request its own reply, and keeps their order when the primary restarts."""
 
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
 
@@ -9,15 +10,27 @@ import zmq
 from nodes.config.cluster import NONE, TimingConfig, single_host_config
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 from nodes.rooms import wire
+from nodes.rooms.client.call import PendingCall
 from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.principals import OPERATOR
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.rooms.wire.schema import ProgramRequest, Receipt, ReleaseRequest, Res
 from nodes.transport import sockets
-from tests.process.running_cluster import wait_for
+from nodes.transport.encoding import Encoding
+from projections.rooms.commands import Proposal, Reserve
+from tests.process.running_cluster import WITHIN_S, wait_for
+
+LONG_US = 100_000_000
+RECEIPT = Receipt(1, 9, "ab" * 32, 2)
+HOLD = Reserve("t1", 1, "Science", 1, "Optics", "2025-2", 1, 0)
+PROPOSAL = Proposal("t1", ("A-1",), (), (), 5)
+EXPIRED = Res("t1", "CANCELED", "ACK_TIMEOUT", "too late", receipt=RECEIPT)
+RELEASE = ReleaseRequest("t1", 2, "a leak")
+RELEASED = Res("t1", "CANCELED", "RELEASED", "given back", receipt=RECEIPT)
 
 
 class FakeServer:
-    """A server's two client sockets. It answers no request."""
+    """A server's two client sockets. It answers only when told to."""
 
     def __init__(self, context):
         self._context = context
@@ -40,21 +53,41 @@ class FakeServer:
         heartbeat = ServerHeartbeat("a", "primary", 1, 0, True, self.endpoints["requests"], ("a",))
         wait_for(lambda: self.publisher.send(encode_node_heartbeat(heartbeat)) or condition(), what)
 
-    def receive_ids(self):
+    def receive(self):
         self.send_heartbeats_until(lambda: self.router.poll(0), "a request")
-        return [request.transaction_id for request in wire.decode_requests(self.router.recv_multipart()[-1]).messages]
+        self.last_route, _, payload = self.router.recv_multipart()
+        return wire.decode_requests(payload).messages
+
+    def receive_ids(self):
+        return [request.transaction_id for request in self.receive()]
+
+    def reply(self, route, answer):
+        self.router.send_multipart([route, b"", wire.encode(answer, Encoding.MSGPACK)])
+
+    def serve(self, client, request, answer, stray=None):
+        """Let the client ask, and answer it after a `stray` (route, reply). Return what the client got."""
+        with ThreadPoolExecutor(1) as pool:
+            answers = pool.submit(client.ask, [request], LONG_US)
+            while request not in self.receive():  # skip the retries of earlier requests
+                pass
+            if stray is not None:
+                self.reply(*stray)
+            self.reply(self.last_route, answer)
+            return answers.result(WITHIN_S)[0]
 
 
 @pytest.fixture
 def servers():
     context = zmq.Context()
-    yield FakeServer(context), FakeServer(context)
+    primary, stopped = FakeServer(context), FakeServer(context)
+    stopped.router.close()
+    yield primary, stopped
     context.destroy(linger=0)
 
 
 @pytest.fixture
 def client(servers, tmp_path):
-    timing = TimingConfig(hb_liveness=4, answer_ms=60_000)
+    timing = TimingConfig(hb_liveness=4, retry_ms=30_000, answer_ms=60_000)
     config = single_host_config(tmp_path, cluster_id="campus", faculties=2, timing=timing)
     configs = tuple(replace(each, **server.endpoints) for each, server in zip(config.servers, servers, strict=True))
     with closing(DirectClient(replace(config, security=NONE, servers=configs), OPERATOR)) as client:
@@ -65,18 +98,53 @@ def test_unsent_request_does_not_overtake_one_that_a_restarted_primary_lost(serv
     primary, _ = servers
     client.submit(1, ProgramRequest("Optics", 1, 0, "2025-2", "first"))
     assert primary.receive_ids() == ["first"]
-    (channel,) = client._channels
-
-    def is_connected():
-        return client.reconnector.failing_since_us(channel._dealers["a"]) is None
-
     primary.router.close(linger=0)
-    primary.send_heartbeats_until(lambda: not is_connected(), "the client notices the closed connection")
     client.submit(2, ProgramRequest("Ethics", 1, 0, "2025-2", "second"))
-    primary.send_heartbeats_until(lambda: client.in_flight == 2, "the second request is accepted")
-    wait_for(lambda: channel.core.active_server is None, "the client gives up on the primary")
+    wait_for(lambda: client.in_flight == 2 and client.active_server is None, "the client gives up on the primary")
     primary.listen_again()
-    wait_for(is_connected, "the client reconnects")
-    while (ids := primary.receive_ids()) == ["first"]:  # until a heartbeat arrives, the oldest request is a probe
+    while (ids := primary.receive_ids()) == ["first"]:  # until a heartbeat arrives, the oldest request goes alone
         pass
     assert ids == ["first", "second"]
+
+
+def test_consecutive_requests_use_one_connection(servers, client):
+    primary, routes = servers[0], set()
+    for _ in range(3):
+        assert primary.serve(client, RELEASE, RELEASED) == RELEASED
+        routes.add(primary.last_route)
+    assert len(routes) == 1
+
+
+def test_late_reply_is_not_taken_for_that_of_another_request_with_the_same_id(servers, client):
+    primary, _ = servers
+    answers = []
+    client.start_calls([call := PendingCall(HOLD, LONG_US, answers.append)])
+    primary.receive()
+    call.deadline_us = 0
+    wait_for(lambda: answers == [None], "the hold times out")
+    assert primary.serve(client, RELEASE, RELEASED, stray=(primary.last_route, PROPOSAL)) == RELEASED
+
+
+def test_expiry_of_a_hold_is_not_taken_for_the_reply_to_another_faculty(servers, client):
+    primary, _ = servers
+    assert primary.serve(client, HOLD, PROPOSAL) == PROPOSAL
+    assert primary.serve(client, RELEASE, RELEASED, stray=(primary.last_route, EXPIRED)) == RELEASED
+
+
+@pytest.mark.slow
+def test_request_fails_early_after_the_servers_have_stopped(servers, client):
+    primary, _ = servers
+    primary.serve(client, RELEASE, RELEASED)
+    primary.router.close(linger=0)
+    wait_for(lambda: not client._channels[0]._links["a"].is_established, "the client notices the closed connection")
+    [answer] = client.ask([RELEASE], 3_600 * LONG_US)
+    assert (answer.status, answer.code) == ("UNAVAILABLE", NOT_REACHED)
+
+
+def test_closing_ends_a_request_in_flight_as_unknown(servers, client):
+    result = client.submit(1, ProgramRequest("Optics", 1, 0, "2025-2", "first"))
+    servers[0].receive_ids()
+    client.close()
+    assert result.result(0).status == "UNKNOWN"
+    assert client.submit(1, ProgramRequest("Optics", 1, 0, "2025-2", "first")).result(0).status == "UNKNOWN"
+    assert client.submit(1, ProgramRequest("Optics", 1, 0, "2025-2", "other")).result(0).status == "UNAVAILABLE"

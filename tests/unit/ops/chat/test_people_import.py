@@ -6,9 +6,9 @@ import io
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
-from ops.chat.administration import _read_people_file
 from ops.chat.people_import import UnknownNameColumn, read_people
+from ops.commands.chat.administration import _read_people_file
+from ops.lists.files.diagnostics import InvalidImportFile
 
 
 @pytest.mark.parametrize(

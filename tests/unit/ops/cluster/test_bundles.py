@@ -151,6 +151,7 @@ def test_a_bundle_in_format_2_gives_each_witness_the_generation_and_its_own_id(t
     assert challenges[0].witness_id != challenges[1].witness_id
 
 
+@pytest.mark.slow
 def test_a_bundle_in_format_3_passes_on_the_secrets_of_openid_connect(tmp_path):
     run(tmp_path, "join", FORMAT_1.with_name("format-3.bundle"), "--dir", "b")
     run(tmp_path, "replace-machine", "a", "--dir", "b")
@@ -193,6 +194,7 @@ def test_a_nats_cluster_has_no_witness_bundle(tmp_path):
     assert (config.witness.data.exists(), config.faculty(1).data.exists()) == (False, True)
 
 
+@pytest.mark.slow
 def test_a_replacement_changes_exactly_the_lost_machines_keys_everywhere(home):
     run(home, "keys", "new", "operator:visitor", "--dir", "b")
     [visitor] = (home / "b/keys/allowed").glob("operator-visitor.*")

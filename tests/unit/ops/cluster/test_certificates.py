@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.serialization import BestAvailableEncryption
 
 from nodes.config.cluster import ConfigError, single_host_config
 from nodes.config.web_interfaces import web_interfaces
-from ops.cluster.machines.https import config_with_certificate
+from ops.commands.machines.https import config_with_certificate
 from ops.config.certificate import load_certificate
 from ops.config.directory import load_next_start_config
 from ops.config.machines import config_with_hosts

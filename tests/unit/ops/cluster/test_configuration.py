@@ -22,7 +22,7 @@ from nodes.config.file import render_toml
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.rooms.faculty.io_shell import build_faculty_settings
-from ops.cluster.prometheus.command import prometheus_port as prometheus_port
+from ops.commands.cluster.prometheus import prometheus_port as prometheus_port
 from ops.config import directory as cluster_dir
 from ops.config.directory import (
     prepare_cluster,

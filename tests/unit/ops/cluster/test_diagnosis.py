@@ -77,6 +77,31 @@ def test_no_line_suggests_restarting_the_only_copy():
     assert "restart" not in repr([diagnosis.causes, diagnosis.symptoms])
 
 
+def test_name_with_a_last_known_address_is_a_warning():
+    status, processes = recorded("healthy")
+    processes["server-a"]["unresolved_names"] = {"b.uni.test": "10.0.0.12"}
+    diagnosis = diagnose(status)
+    [cause] = diagnosis.causes
+    assert (diagnosis.verdict, cause.machine) == ("healthy", "a")
+    assert cause.message == "warning: could not resolve b.uni.test"
+
+
+def test_name_without_an_address_is_reported_instead_of_a_firewall():
+    status, processes = recorded("witness-port-closed")
+    status["machines"][2]["host"] = "witness.uni.test"
+    for label in ("server-a", "server-b"):
+        processes[label]["unresolved_names"] = {"witness.uni.test": None}
+    assert set(codes(status)) == {"name_unresolved"}
+    assert diagnose(status).verdict == "at risk"
+
+
+def test_name_that_the_observer_cannot_resolve_is_reported_instead_of_a_stopped_machine():
+    status, _ = recorded("machine-a-off")
+    status["machines"][0]["host"] = "a.uni.test"
+    status["observer"]["unresolved_names"] = {"a.uni.test": None}
+    assert codes(status) == ["name_unresolved"]
+
+
 def test_different_settings_on_the_only_copy_wait_for_a_second_one():
     status, processes = recorded("one-way-firewall")
     processes["server-a"]["configuration_digests"]["timing"] = "other"
@@ -111,6 +136,62 @@ def test_newest_backup_of_any_machine_decides_whether_it_is_outdated(days_on_b, 
         job = JobStatus(last_success_s=days and time.time() - days * 86_400)
         processes[label]["jobs"] = {"backup": job.describe()}
     assert [cause.message.rpartition(" is ")[2] for cause in diagnose(status).causes] == expected
+
+
+@pytest.mark.parametrize(
+    ("recording", "log_days", "restore_days", "expected"),
+    [
+        ("healthy", 1.9, None, False),
+        ("healthy", 2.1, None, True),
+        ("healthy", 400, 0, False),
+        ("healthy", 400, 2.1, True),
+        ("machine-a-off", 400, None, False),
+    ],
+)
+def test_cluster_without_any_backup_is_reported_after_two_days(recording, log_days, restore_days, expected):
+    status, processes = recorded(recording)
+    processes["server-b"]["log_age_s"] = log_days * 86_400
+    status["observer"]["restore_age_s"] = restore_days and restore_days * 86_400
+    assert ("backup_missing" in codes(status)) == expected
+
+
+def test_pending_erasure_names_a_command_that_can_be_pasted():
+    status, processes = recorded("healthy")
+    processes["server-a"]["pending_erasures"] = [3701]
+    [cause] = diagnose(status).causes
+    assert "order 3701 " in cause.message
+    assert "`aulario erase 3701 --dir cluster`" in cause.next_step
+
+
+def test_cluster_on_one_machine_needs_no_backup():
+    status, processes = recorded("healthy")
+    processes["server-b"]["log_age_s"] = 400 * 86_400
+    status["machines"] = [{"name": "a", "host": "127.0.0.1", "processes": list(processes)}]
+    assert codes(status) == []
+
+
+def test_differences_between_two_servers_get_the_same_advice_on_both_machines():
+    diagnoses = []
+    for observer in ("a", "b"):
+        status, processes = recorded("healthy")
+        processes["server-a"]["room_list"] = {"id": "first", "rooms": 2}
+        processes["server-b"]["room_list"] = {"id": "second", "rooms": 1}
+        processes["server-b"]["configuration_digests"]["limits"] = "other"
+        status["observer"]["machine"] = observer
+        status["observer"]["configuration_digests"] = processes[f"server-{observer}"]["configuration_digests"]
+        diagnoses.append(diagnose(status))
+    assert diagnoses[0] == diagnoses[1]
+    settings, rooms = diagnoses[0].causes
+    assert (settings.code, settings.machine) == ("settings_differ", "b")
+    assert rooms.code == "room_lists_differ" and "server-a: 2, server-b: 1" in rooms.message
+
+
+@pytest.mark.parametrize(("level", "expected"), [(3, "upgrade_unfinished"), (NEWEST_LEVEL, "revoked_key")])
+def test_faculty_whose_key_only_the_log_revokes_is_reported(level, expected):
+    status, processes = recorded("healthy")
+    processes["server-a"]["format_level"] = level
+    processes["server-a"]["revoked_allowed_keys"] = {processes["faculty-1"]["key"]: "faculty:1"}
+    assert codes(status) == [expected]
 
 
 def test_dead_web_interface_is_started_without_restarting_its_server():
@@ -187,6 +268,19 @@ def test_new_witness_that_waits_for_a_stopped_server_is_a_symptom():
     assert diagnosis.summary == "down: cannot commit, because server-a needs either server-b or the witness"
     assert [cause.code for cause in diagnosis.causes] == ["machine_down"]
     assert "the witness is waiting for server-b" in diagnosis.symptoms
+
+
+@pytest.mark.parametrize(("state", "verdict"), [("following", "at risk"), ("claiming", "down")])
+def test_witness_that_cannot_write_is_the_only_cause_even_after_a_promise(state, verdict):
+    status, processes = recorded("healthy")
+    processes["witness"]["jobs"] = {"register": JobStatus(failing=True, last_error="Input/output error").describe()}
+    processes["server-b"]["state"] = state
+    if state == "claiming":
+        processes["server-b"]["waits_for"] = "the witness has not agreed to a new primary yet"
+    diagnosis = diagnose(status)
+    assert (diagnosis.verdict, codes(status)) == (verdict, ["witness_cannot_write"])
+    assert "restart" not in repr([diagnosis.causes, diagnosis.symptoms])
+    assert why_not_ready(status) is not None
 
 
 def test_witness_that_can_never_be_rebuilt_needs_a_final_backup_and_a_restore():

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from ops.cluster.configuration import init
+from ops.commands.cluster.configuration import init
 from tests.unit.ops.command import aulario
 
 EXAMPLES = re.findall(r"aulario init --dir \w+(.*)", init.help)

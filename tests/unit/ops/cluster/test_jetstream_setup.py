@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ops.cluster.jetstream_setup import find_nats_server
-from ops.terminal.exit_codes import CommandExit
+from ops.errors import OperationError
 
 
 @pytest.mark.parametrize(
@@ -25,5 +25,5 @@ def test_old_nats_server_is_refused_with_its_version(
     if refusal is None:
         assert find_nats_server() == str(program)
     else:
-        with pytest.raises(CommandExit, match=refusal):
+        with pytest.raises(OperationError, match=refusal):
             find_nats_server()

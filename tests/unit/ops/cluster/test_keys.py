@@ -20,7 +20,7 @@ from nodes.keys.public_keys import add_to_allow_list, new_keys, public_directory
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms.principals import faculty, principal, server
 from ops.cli import cli
-from ops.terminal.exit_codes import run_and_exit
+from ops.commands.terminal.exit_codes import run_and_exit
 from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.waiting import WITHIN_S
 
@@ -76,7 +76,7 @@ def test_init_creates_keys_for_every_principal_and_list_shows_them(cluster: Path
     table = keys(cluster, "list")
     assert f"public files to copy to other hosts: {cluster}/keys/allowed" in table
     csv = keys(cluster, "list", "-o", "csv").splitlines()
-    assert csv[0] == "principal,fingerprint,created,allowed,secret,problem,file"
+    assert csv[0] == "principal,fingerprint,created,allowed,secret,problem,file,machine"
     assert len(csv) == 10
 
 
@@ -120,7 +120,7 @@ def test_key_created_on_one_host_is_allowed_and_revoked_on_another(cluster: Path
     ]
     assert "operator:ana" not in rows_by_principal(cluster)
     assert refused(cluster, 1, "revoke", "operator:ana") == (
-        f"Error: no key of operator:ana is allowed in {cluster}/keys/allowed\n"
+        f"Error: no key of operator:ana is allowed in {cluster}/keys/allowed; name another host's key with --key\n"
     )
 
 
@@ -182,10 +182,45 @@ def test_old_key_kept_by_rotation_is_flagged_until_revoked(cluster: Path) -> Non
     keys(cluster, *shlex.split(command)[2:])
     assert all(row["problem"] is None for row in rows(cluster))
 
-    foreign_key = new_keys(principal("program:1/*"), "2001-01-31T12:00:00Z").public
+    foreign_key = new_keys(principal("program:1/*"), "2201-01-31T12:00:00Z").public
     add_to_allow_list(cluster / "elsewhere", foreign_key)
     (path,) = (cluster / "elsewhere/allowed").iterdir()
-    assert f"still allowed: program:1/* {new}" in keys(cluster, "allow", path)
+    assert "revoke" not in keys(cluster, "allow", path) + keys(cluster, "list"), "this machine still uses its key"
+
+
+def test_keys_name_their_machines_and_only_a_machines_older_key_is_offered_for_revocation(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert aulario("init", "--faculties", "1", "--machine=a=127.0.0.11", "--machine=b=127.0.0.12").exit_code == 0
+    a, b = tmp_path / "a", tmp_path / "b"
+    for directory in (a, b):
+        assert aulario("join", f"{directory.name}.bundle", "--dir", directory).exit_code == 0
+    of_a, old = fingerprint_of(a, "operator:local"), fingerprint_of(b, "operator:local")
+    assert all(row["machine"] and row["problem"] is None for row in rows(a) + rows(b))
+
+    rotation = keys(b, "rotate", "operator:local", "--keep-old")
+    new = fingerprint_of(b, "operator:local")
+    _, _, _, name, *options, _, _ = shlex.split(re.search("aulario keys allow .*", rotation)[0])
+    assert "no machine 'c'" in refused(a, 2, "allow", b / "keys/allowed" / name, "--machine", "c")
+    allowance = keys(a, "allow", b / "keys/allowed" / name, *options)
+
+    for output in (rotation, allowance, keys(a, "list", "-o", "json"), keys(b, "list", "-o", "json")):
+        assert re.findall(r"--key (\w+)", output) == [old]
+    for directory in (a, b):
+        machines = {row["fingerprint"]: row["machine"] for row in rows(directory)}
+        assert [machines[key] for key in (of_a, old, new)] == ["a", "b", "b"]
+
+
+def test_rotation_names_the_tokens_that_lose_the_principal(cluster):
+    for name, owner in (("sis", "operator:local"), ("reports", "auditor:local")):
+        assert aulario("web", "token", "new", name, "--as", owner, "--dir", cluster).exit_code == 0
+    output = keys(cluster, "rotate", "operator:local")
+    assert re.findall(r"(?m)^  \w+  token (.*)", output) == ["sis"]
+    assert "token" not in keys(cluster, "rotate", "auditor:local", "--keep-old").replace(str(cluster), "")
+
+
+def test_revoking_a_key_under_another_principal_names_its_owner(cluster):
+    key = fingerprint_of(cluster, "operator:local")
+    assert "belongs to operator:local" in refused(cluster, 1, "revoke", "operator:ana", "--key", key)
 
 
 def fingerprint_of(cluster: Path, owner: str = "program:1/*") -> str:
@@ -271,6 +306,7 @@ def test_revoke_without_keys_directory_fails_and_creates_nothing(cluster: Path) 
         {
             "principal": None,
             "fingerprint": None,
+            "machine": None,
             "created": None,
             "allowed": False,
             "secret": False,

@@ -12,8 +12,8 @@ from nodes.config.file import load
 from nodes.config.jetstream import JetStreamConfig
 from ops.cluster import jetstream_setup
 from ops.cluster.status_polling import build_cluster_status, urls_by_process_name
+from ops.errors import OperationError
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.exit_codes import CommandExit
 from tests.unit.ops.command import aulario
 
 SECRET = "s3cret"
@@ -63,7 +63,7 @@ def test_commands_and_backups_mask_the_password(tmp_path: Path, monkeypatch: pyt
     outputs.append((tmp_path / "copy/aulario.toml").read_text())
     config = load(directory / "aulario.toml", {}, {})
     monkeypatch.setattr(jetstream_setup, "ANSWERS_WITHIN_S", 0.1)
-    with pytest.raises(CommandExit) as error:
+    with pytest.raises(OperationError) as error:
         jetstream_setup.copy_log_to_stream(config, config.engine)
     for output in [*outputs, str(error.value)]:
         assert "nats://ana:***@127.0.0.1" in output

@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 
 from nodes.config.cluster import LoggedSettings
-from nodes.imports.faculty_lookup import FacultyResolver
 from ops.cluster import launcher
 from ops.config.directory import prepare_cluster
+from ops.lists.faculty_lookup import FacultyResolver
 from ops.services.imports.new_faculties import plan_new_faculties
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ops.terminal.exit_codes import INTEGRITY, USAGE
+from ops.errors import INTEGRITY, USAGE
 from tests.unit.ops.command import aulario
 
 

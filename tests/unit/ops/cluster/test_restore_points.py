@@ -10,8 +10,11 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.config.directory import load_next_start_config
+from ops.commands.cluster.grants import open_grant_log
+from ops.config.directory import config_path, load_next_start_config
 from ops.log.backup_directory import read_completion_marker
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised, KeyRevoked
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.cluster.test_bundles import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
@@ -160,3 +163,35 @@ def test_a_key_revoked_between_two_backups_is_not_restored(backed_up):
         "kept",
         "local",
     }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [(), ("--at", 2)])
+def test_restore_allows_no_key_that_the_whole_log_revokes(tmp_path, options):
+    run(tmp_path, "init", "--faculties", 1)
+    for name in ("ana", "olga"):
+        run(tmp_path, "keys", "new", f"operator:{name}")
+    leaked = "operator:ana", secrets_in(tmp_path / "cluster")["operator:ana"].fingerprint
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    for change in (FormatLevelRaised(3), KeyRevoked(*leaked)):
+        driver.do(ChangeDirectory("d", change, "operator"))
+    with closing(LmdbLog.open(tmp_path / "cluster/server-a")) as log:
+        log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    run(tmp_path, "backup", "backup")
+
+    run(tmp_path, "restore", "backup", "--dir", "new", *options)
+    operators = {key.principal.name for key in allowed_in(tmp_path / "new") if key.principal.kind == "operator"}
+    assert operators == {"local", "olga"}
+    assert open_grant_log(load_next_start_config(tmp_path / "new")).directory.revoked_keys == {leaked}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [(), (A, B, WITNESS)])
+def test_restore_names_the_missing_files_and_how_to_install_the_units(backed_up, options):
+    with config_path(backed_up.home / "backup").open("a", encoding="utf-8") as settings:
+        settings.write('[mail]\nrelay = "localhost:587"\nsender = "rooms@example.edu"\nurl = "https://example.edu"\n')
+        settings.write('user = "rooms"\npassword_file = "mail/password"\nca = "mail/ca.pem"\n')
+    result = run(backed_up.home, "restore", "backup", "--dir", "new", *options)
+    assert "  mail/password  the password of [mail]\n  mail/ca.pem  " in result.stdout
+    assert "--systemd" in result.stderr

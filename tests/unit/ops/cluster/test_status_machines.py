@@ -15,9 +15,9 @@ from nodes.config.file import load, render_toml
 from nodes.config.term_dates import TermDatesConfig
 from nodes.config.web_interfaces import web_interfaces
 from ops.cluster import status_polling
-from ops.cluster.status import status
+from ops.commands.cluster.status import status
 from ops.config.machines import config_with_hosts
-from ops.terminal.exit_codes import CommandExit
+from ops.errors import OperationError
 
 THREE_MACHINES = {"a": "127.0.0.2", "b": "127.0.0.3", "witness": "127.0.0.4"}
 
@@ -56,8 +56,8 @@ class Cluster:
 
     def status(self, *options):
         result = CliRunner().invoke(status, ["--dir", str(self.directory), *options])
-        if isinstance(result.exception, CommandExit):
-            result.exit_code = result.exception.exit_code
+        if isinstance(result.exception, OperationError):
+            result.exit_code = result.exception.kind
         return result
 
     def warnings(self):
@@ -87,10 +87,10 @@ def test_machine_that_differs_from_the_majority_is_named_with_the_setting(cluste
 
 
 @pytest.mark.parametrize("name", ["a", "b"])
-def test_local_file_decides_which_of_two_servers_differs(cluster, name):
+def test_backup_is_the_one_of_two_servers_that_differs_whatever_the_local_file_says(cluster, name):
     changed = replace(cluster.config, dates={"2026-2": TermDatesConfig("2026-08-03", "2026-11-27")})
     cluster.reports[f"server-{name}"]["configuration_digests"] = server_digests(changed)
-    assert f"differs on machine {name} (server-{name}): dates\n" in cluster.warnings()
+    assert "differs on machine b (server-b): dates\n" in cluster.warnings()
 
 
 def test_paths_do_not_affect_the_digests(tmp_path):

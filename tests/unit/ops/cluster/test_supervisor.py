@@ -19,8 +19,8 @@ from nodes.process.logs import READING
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, next_restart_delay_s
 from ops.config.directory import config_in_force, write_file_atomically
+from ops.errors import OperationError
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.exit_codes import CommandExit
 from tests.process.running_cluster import wait_for_exit
 from tests.unit.ops.command import REPOSITORY, aulario
 from tests.waiting import WITHIN_S
@@ -79,9 +79,9 @@ def test_child_death_ends_the_readiness_wait_without_a_restart(supervised: Super
     supervisor = supervised.supervisor
     supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     os.kill(supervisor.pids()["witness"], signal.SIGKILL)
-    with pytest.raises(CommandExit, match="witness was killed by SIGKILL") as raised:
+    with pytest.raises(OperationError, match="witness was killed by SIGKILL") as raised:
         supervisor.await_ready(lambda: "never", WITHIN_S)
-    assert raised.value.exit_code == 3
+    assert raised.value.kind == 3
     assert supervisor.poll_exited() == []
     assert len(supervised.pids) == 1
 
@@ -107,7 +107,7 @@ def test_child_that_logs_replay_progress_extends_the_readiness_timeout(
         supervisor.await_ready(reads, LIMIT_S)
         assert time.monotonic() > ready_s
     else:
-        with pytest.raises(CommandExit, match="it reads"):
+        with pytest.raises(OperationError, match="it reads"):
             supervisor.await_ready(reads, LIMIT_S)
 
 
@@ -156,7 +156,7 @@ def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path)
     supervisor.start({name: [*name.split("-"), "--dir", str(cluster)] for name in ("server-a", "witness")})
     try:
         assert until(supervisor.poll_exited) == ["server-a"]
-        assert supervisor.exit_error("server-a").exit_code == 4
+        assert supervisor.exit_error("server-a").kind == 4
         assert supervisor.restart_delay_s("server-a") is None
         witness = config_in_force(cluster).witness.http
         assert until(lambda: [witness] if fetch_status(witness) else []) == [witness]
@@ -233,11 +233,11 @@ def test_startup_failure_passes_on_the_childs_message_and_exit_code(cluster: Pat
         supervisor = Supervisor(cluster / "logs", lambda pids: None)
         supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
         try:
-            with pytest.raises(CommandExit, match=rf"^witness: .*{endpoint}") as raised:
+            with pytest.raises(OperationError, match=rf"^witness: .*{endpoint}") as raised:
                 supervisor.await_ready(lambda: "never", WITHIN_S)
         finally:
             supervisor.stop()
-    assert raised.value.exit_code == 3
+    assert raised.value.kind == 3
     assert "\n" not in str(raised.value)
 
 

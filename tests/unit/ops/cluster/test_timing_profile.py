@@ -10,7 +10,7 @@ from structlog.testing import capture_logs
 
 from nodes.config.cluster import PROFILES, TimingConfig, single_host_config
 from nodes.config.file import load, render_toml, unused_profile_warning
-from ops.cluster import process_commands
+from ops.commands.cluster import process_commands
 from ops.config.directory import config_path, prepare_cluster
 from tests.unit.ops.command import aulario
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from contextlib import suppress
 
-from ops.cluster.prometheus.command import grafana_command
+from ops.commands.cluster.prometheus import grafana_command
 from ops.launch.console import print_event, wrap_command, wrap_list
 
 

@@ -38,6 +38,7 @@ def test_events_that_every_server_stored_count_before_the_commit_point_is_record
         assert json_lines(aulario("log", *command, "--dir", history, "-o", "json").stdout)[-1]["seq"] == last_seq
 
 
+@pytest.mark.slow
 def test_missing_log_of_another_server_is_reported(history):
     assert aulario("log", "tail", "--dir", history).stderr == ""
     shutil.rmtree(history / "server-a")

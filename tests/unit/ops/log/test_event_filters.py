@@ -20,6 +20,8 @@ from ops.log.event_selection import EventSelection
 from ops.text.events import build_event_row
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms import events
+from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.event_encoding import attribution_of, with_attribution
 from projections.rooms.history.store import RequestHistory
@@ -27,6 +29,7 @@ from projections.rooms.queries.event_log import EventLogReader
 from tests.replay.kept_logs import full_history
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.ops.log.test_replay_command import C1, RELEASED_SEQ, SWAPPED_SEQ, store, timetable
+from tests.unit.rooms.directory.office import Office
 
 ALL_TYPES = {*events.TYPES, *(name for name, _ in kernel.TYPES)}
 IMPERSONAL_TYPES = {
@@ -113,6 +116,48 @@ def test_readable_rows(log, options, expected):
     assert len(texts) == len(expected), (texts, result.stderr)
     for text, phrase in zip(texts, expected, strict=True):
         assert phrase in text
+
+
+def test_expired_holds_have_their_own_kind_and_still_count_as_answered(log):
+    expired = [event for event in export(log) if event["type"] == "Expired"]
+    assert expired and export(log, "--kind", "expired") == expired
+    assert expired[0] in export(log, "--kind", "answered")
+
+
+def test_people_are_listed_with_the_roles_that_they_had_at_an_event(log):
+    assigned = next(event for event in export(log) if event["type"] == "RolesAssigned")
+
+    def roles_at(seq):
+        result = aulario("people", "list", log, "--at", seq, "-o", "json")
+        assert result.returncode == 0, result.stderr
+        return {row["account"]: row["as"] for row in json_lines(result.stdout)}
+
+    assert roles_at(assigned["seq"] - 1) == {}
+    assert roles_at(assigned["seq"]) == {assigned["body"]["account"]: ["faculty:1", "program:1/*"]}
+
+
+def test_rows_give_the_duration_of_a_failover_and_the_answers_of_an_import(tmp_path):
+    office = Office()
+    office.change(FormatLevelRaised(NEWEST_LEVEL))
+    office.begin_epoch(kernel.EpochStarted("b", ("b",), "failover", silence_ms=600, promote_ms=25))
+    meanings = ("Type", "Workshop", "lab"), ("Type", "Online", "skip"), ("Room", "TBA", "text:A1")
+    office.change(ImportAnswersSaved("header", (1,), "program,-", meanings))
+    office.change(ImportAnswersSaved("header", (1,)))
+    rows = export(store(tmp_path / "log", office.batches), "--readable", "-o", "json")
+    assert [row["what"] for row in rows[-3:]] == [
+        "Server b became the primary after a failover of 625 ms",
+        "An import changed the answers kept for lists with its header; columns: program,-; "
+        "Type: Workshop (lab), Online (skip the row); Room: TBA (read as: A1)",
+        "An import removed the answers kept for lists with its header",
+    ]
+
+
+def test_unknown_meaning_is_shown_as_it_was_sent(tmp_path):
+    office = Office()
+    office.change(FormatLevelRaised(NEWEST_LEVEL))
+    office.change(ImportAnswersSaved("header", (1,), "", (("Type", "Workshop", "studio"),)))
+    rows = export(store(tmp_path / "log", office.batches), "--readable", "-o", "json")
+    assert rows[-1]["what"].endswith("Type: Workshop (studio)")
 
 
 @pytest.mark.slow

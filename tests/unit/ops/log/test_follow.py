@@ -19,9 +19,9 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent_death import die_with_parent
+from ops.errors import INTEGRITY, OperationError
 from ops.log.commit_points import CommittedEvent
 from ops.log.follow import GONE_MAX_S, LogTailer
-from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from tests.contract.chains import IDENTITY, chain
 
 BATCHES = chain(6)
@@ -92,6 +92,14 @@ def test_newly_committed_batches_are_returned_once(follower: Follower) -> None:
     assert (follower.news(), follower.news()) == (BATCHES[3:4], [])
     follower.add(BATCHES[5:])
     assert (follower.news(), follower.notices) == (BATCHES[4:], [])
+
+
+def test_an_uncommitted_event_is_reported_only_while_it_is_new(follower: Follower) -> None:
+    assert follower.log.recent_uncommitted_seq(1) == 0
+    follower.add(BATCHES[3:], commit_seq=BATCHES[2].last_seq)
+    assert (follower.news(), follower.log.recent_uncommitted_seq(1)) == ([], BATCHES[-1].last_seq)
+    follower.now_s += 2
+    assert follower.log.recent_uncommitted_seq(1) == 0
 
 
 def test_a_known_committed_event_is_read_before_its_commit_point_is_stored(follower: Follower) -> None:
@@ -187,9 +195,9 @@ def test_replacement_with_a_different_history_is_refused(follower: Follower, fir
     common_batches = BATCHES[:first_difference]
     diverging_batches = chain(4, head_of(common_batches[-1]), epoch=2) if common_batches else chain(4, epoch=2)
     follower.replace([*common_batches, *diverging_batches])
-    with pytest.raises(CommandExit, match="has a different history than the one followed up to seq 9") as raised:
+    with pytest.raises(OperationError, match="has a different history than the one followed up to seq 9") as raised:
         follower.poll_twice()
-    assert raised.value.exit_code == INTEGRITY
+    assert raised.value.kind == INTEGRITY
 
 
 def test_data_file_overwritten_with_a_different_history_is_refused(follower: Follower) -> None:
@@ -197,7 +205,7 @@ def test_data_file_overwritten_with_a_different_history_is_refused(follower: Fol
     make(other, chain(6, epoch=2), IDENTITY)
     with (follower.directory / "data.mdb").open("r+b") as data:
         data.write((other / "data.mdb").read_bytes())
-    with pytest.raises(CommandExit, match="different history"):
+    with pytest.raises(OperationError, match="different history"):
         follower.news()
 
 

@@ -70,6 +70,7 @@ def test_every_backup_records_and_shows_its_time(cluster, tmp_path):
     assert f"the backup was made at {datetime.fromtimestamp(backup_s, UTC):%Y-%m-%d %H:%M:%S} UTC" in stderr
 
 
+@pytest.mark.slow
 def test_backup_of_a_log_that_may_be_outdated_keeps_the_previous_time(cluster, backup, tmp_path):
     machine_a = shutil.copytree(cluster, tmp_path / "cluster", ignore=shutil.ignore_patterns("server-b"))
     target = shutil.copytree(backup, tmp_path / "backup")

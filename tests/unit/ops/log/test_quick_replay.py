@@ -123,3 +123,12 @@ def test_quick_replay_has_the_same_csv_columns_if_only_a_skipped_term_was_correc
     assert "second" in full
     assert ("moved_from" in full) == is_moved
     assert quick == full
+
+
+@pytest.mark.parametrize(
+    "options", [(), ("--term", "old", "--all"), ("--program", "Algebra old"), ("--room", "B09-C01")]
+)
+def test_replay_answers_like_a_history_of_all_terms(log, options):
+    replayed, listed = (aulario(command, log, "-o", "csv", *options) for command in ("replay", "allocations"))
+    assert (replayed.returncode, replayed.stdout) == (0, listed.stdout)
+    assert ("add --all" in replayed.stderr) == ("add --all" in listed.stderr) == ("Algebra" not in listed.stdout)

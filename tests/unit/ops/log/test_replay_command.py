@@ -16,8 +16,8 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.snapshot import catch_up
 from es.machine import Event
 from nodes.replication.snapshots.files import SnapshotFiles
+from ops.commands.terminal.progress import FILE_INTERVAL_S, progress_reporter
 from ops.log.reader import open_log_readonly
-from ops.terminal.progress import FILE_INTERVAL_S, progress_reporter
 from projections.rooms import events
 from projections.rooms.commands import Change, Correct, OpenTerm, Release
 from projections.rooms.domain.catalog import default_catalog

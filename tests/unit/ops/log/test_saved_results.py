@@ -8,13 +8,13 @@ from copy import deepcopy
 from pathlib import Path
 from typing import Any
 
-import click
 import pytest
 
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms.wire import admin_reply, result_message
 from nodes.rooms.wire.schema import Receipt, fields_of
+from ops.errors import OperationError
 from ops.log.audit import check_logs
 from ops.log.saved_results import read_saved_results
 from projections.rooms.commands import Change, CloseTerm, Correct, Release, TermChangeResult, TermResult
@@ -171,7 +171,7 @@ def test_acceptance_or_closing_without_a_receipt_is_a_usage_error(results: Saved
 def test_raw_reply_without_faculty_id_is_a_usage_error(results: SavedResults) -> None:
     results.check({field: value for field, value in results.lines["accepted"].items() if field != "elapsed_ms"})
     raw = {field: value for field, value in results.lines["accepted"].items() if field != "faculty_id"}
-    with pytest.raises(click.UsageError, match="line 1: this result lacks faculty_id: add the id of the faculty"):
+    with pytest.raises(OperationError, match="line 1: this result lacks faculty_id: add the id of the faculty"):
         results.check(raw)
 
 

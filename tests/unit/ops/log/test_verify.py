@@ -21,6 +21,9 @@ from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.replication.signed_checkpoints.files import encode_record, history_path, newest_checkpoints_path
+from nodes.replication.snapshots.files import SnapshotFiles
+from ops.config.application_lookup import create_empty_projections
+from ops.config.directory import config_in_force
 from ops.log.checkpoint_text import checkpoint_to_json
 from ops.log.reader import open_log_readonly
 from tests.contract.chains import chain
@@ -444,3 +447,19 @@ def test_missing_key_of_another_server_is_not_called_a_rotation(history):
     code, report = verify(history, "--key", next(history.glob("keys/allowed/server-a.*")))
     [note] = report["notes"]
     assert (code, note.startswith("the checkpoints of server b were not checked")) == (0, True)
+
+
+@pytest.mark.parametrize("lagging", ["state", "history"])
+def test_each_snapshot_is_compared_with_the_log_at_its_own_event(history: Path, lagging: str) -> None:
+    files = SnapshotFiles(history / "server-a", ())
+    with open_log_readonly(files.data) as log:
+        for projection in create_empty_projections(config_in_force(history)):
+            batches = list(log.batches())
+            for batch in batches[:-1] if projection.name == lagging else batches:
+                projection.apply(batch)
+            files.write(projection, log, None)
+        assert verify(history)[1]["snapshots"] == []
+        projection.faculties[1] = "another name"
+        files.write(projection, log, None)
+    [message] = verify(history)[1]["snapshots"]
+    assert f"history does not match the log at seq {projection.seq}" in message

@@ -15,9 +15,9 @@ from starlette.requests import Request
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
+from ops.config.time_zone import set_display_zone
 from ops.services.calendars.calendar_files import render_dated_calendar, render_weekly_calendar
 from ops.services.calendars.calendar_sections import select_feed_sections, select_sections
-from ops.terminal.time_zone import set_display_zone
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules import calendars
 from ops.web.views.room_map import RoomMapBuilder

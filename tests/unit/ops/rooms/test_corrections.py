@@ -8,15 +8,15 @@ from datetime import date, timedelta
 import pytest
 
 from es.replication.fold import Fold
-from ops.services.correction_effects import (
+from ops.services.bookings.correction_effects import (
     applied_effects,
     dry_run,
     require_previewed_outcome,
     with_alternative_room,
 )
-from ops.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.services.corrections import CorrectionBuilder, find_concurrent_changes, room_search
-from ops.services.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.corrections import CorrectionBuilder, find_concurrent_changes, room_search
+from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.text.corrections import section_state_in_words
 from ops.text.effects import effects_in_words
 from ops.text.translations import get_translations
@@ -90,7 +90,7 @@ def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
     campus = Campus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     done(campus, term(campus, CorrectionScope(hours=parse_meeting_times(MO_WE[:1]))).move("A-1", "A-2"))
-    with pytest.raises(InvalidCorrection, match="unused_at_hours"):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == "unused_at_hours"):
         term(campus).move("A-1", "A-3", parse_meeting_times(MO_WE[:1]))
     done(campus, term(campus).move("A-1", "A-3", parse_meeting_times(["WE 09:00-09:30"])))
     assert {(day.weekday(), room) for day, _, _, room in meetings(campus)} == {(0, "A-2"), (2, "A-3")}

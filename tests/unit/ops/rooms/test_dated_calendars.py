@@ -6,9 +6,9 @@ from datetime import date
 
 import pytest
 
+from ops.config.time_zone import set_display_zone
 from ops.services.calendars.calendar_files import render_dated_calendar, render_feed_calendar, render_weekly_calendar
 from ops.services.calendars.calendar_sections import find_feed_subject, select_feed_sections, select_sections
-from ops.terminal.time_zone import set_display_zone
 from projections.rooms.commands import Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times

@@ -6,12 +6,12 @@ from datetime import date
 
 import pytest
 
-from ops.services.booking_editor import BookingEditor, build_release_command
-from ops.services.correction_effects import applied_effects, require_previewed_outcome
-from ops.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.services.corrections import CorrectionBuilder
-from ops.services.displaced_sections import moves_back_to_reopened_rooms
-from ops.services.effect_records import effect_records
+from ops.services.bookings.booking_editor import BookingEditor, build_release_command
+from ops.services.bookings.correction_effects import applied_effects, require_previewed_outcome
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.corrections import CorrectionBuilder
+from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.bookings.effect_records import effect_records
 from ops.text.effects import effects_in_words
 from ops.text.placements import amendments_in_words
 from projections.rooms.commands import CorrectPlacements, Release, SetTermDates
@@ -80,7 +80,7 @@ def test_move_with_whole_term_option_also_moves_past_meetings(campus):
 def test_move_from_a_room_used_only_in_the_past_is_refused(campus):
     apply(campus, CorrectionBuilder(campus.history, campus.command(), FROM_TODAY).move("A-1", "A-2"))
     builder = CorrectionBuilder(campus.history, campus.command(), FROM_TODAY)
-    with pytest.raises(InvalidCorrection, match="unused_from_today"):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == "unused_from_today"):
         builder.move("A-1", "A-3")
     assert apply(campus, builder.close(["A-1"], move=True)) == []
 
@@ -152,7 +152,7 @@ def test_changing_only_the_end_date_shortens_or_extends_a_recurring_booking(camp
 def test_details_can_be_set_and_removed_but_not_for_single_dates(campus):
     assert apply(campus, amend(campus, details=(("title", "Rings"),)))[0] == "title is now “Rings”"
     assert apply(campus, amend(campus, details=(("title", ""),)))[0] == "title was removed"
-    with pytest.raises(InvalidCorrection, match="dated_details"):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == "dated_details"):
         amend(campus, on(october(14)), details=(("title", "Quiz"),))
 
 

@@ -3,29 +3,34 @@
 import shlex
 
 import pytest
-from click.testing import CliRunner
 
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms.bookings import request as command
-from ops.services.submit import ignored_requirements_warning
+from ops.commands.rooms.bookings import request as command
+from ops.services.bookings.submit import ignored_requirements_warning
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
+from tests.unit.ops.rooms.test_request import run as run_in_process
 
 MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 
 
 @pytest.fixture
-def run(cluster, monkeypatch):
-    """Run the command up to the point of sending. Return its result and the request that it would send."""
+def run(cluster, monkeypatch, capsys):
+    """Run the command up to the point of sending. Return its exit status, its errors and the request."""
     monkeypatch.setenv("AULARIO_NOW", "2026-10-21")
+    monkeypatch.setattr(command, "interrupt_on_signals", lambda: None)
 
     def run(*words):
         requests = []
-        monkeypatch.setattr(
-            command, "_submit_request", lambda _cluster, _faculty_id, request, **_: requests.append(request)
-        )
-        result = CliRunner().invoke(command.request, ["--dir", str(cluster), *words])
-        return result, next(iter(requests), None)
+
+        def record(_sender, _faculty_id, request, _check):
+            requests.append(request)
+            return Res(request.transaction_id, "UNKNOWN")
+
+        monkeypatch.setattr(Sender, "request_rooms", record)
+        status, errors = run_in_process(["request", "--dir", str(cluster), *words], capsys)
+        return status, errors, next(iter(requests), None)
 
     return run
 
@@ -40,14 +45,15 @@ def run(cluster, monkeypatch):
     ],
 )
 def test_retry_command_sends_the_same_request(run, options):
-    result, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
-    assert request.fit.has_extended_fields, result.output
-    _, retry = run(*shlex.split(command._retry_command(request, "T", 1, ""))[2:])
+    _, errors, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
+    assert request.fit.has_extended_fields, errors
+    *_, retry = run(*shlex.split(command._retry_command(request, "T", 1, ""))[2:])
     assert retry == request._replace(checks=False)
 
 
 @pytest.mark.parametrize(("options", "cause"), [
-    ("--from 2026-10-05", "require --when"), ("--when 'Mo 8-10' --from 2026-10-05 --until 2026-10-01", "is before"),
+    ("--from 2026-10-05", "--from: a first or last day needs meeting times"),
+    ("--when 'Mo 8-10' --from 2026-10-05 --until 2026-10-01", "is before"),
     ("--when 'Mo 8-10' --on 2026-10-05 --until 2026-10-12", "--on cannot be combined"),
     ("--when 'Mo 8-10' --from 2026-10-05 --whole-term", "--whole-term cannot be combined"),
     ("--when '2026-10-14 8-10' --until 2026-10-20", "dates cannot be combined"),
@@ -55,9 +61,9 @@ def test_retry_command_sends_the_same_request(run, options):
     ("--detail a=1 --detail a=2", "a is given twice"),
 ])  # fmt: skip
 def test_contradictory_options_are_refused_before_sending(run, options, cause):
-    result, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
-    assert (result.exit_code, request) == (2, None)
-    assert cause in result.output
+    status, errors, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
+    assert (status, request) == (2, None)
+    assert cause in errors
 
 
 def test_note_names_what_an_older_server_ignored():

@@ -13,7 +13,7 @@ from es.log.lmdb_log import LmdbLog
 from ops.text.translations import get_translations
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import RoomAnnouncer
-from ops.web.rooms.views.week_grid import build_grid_blocks, mark_closed_periods
+from ops.web.views.week_grid import build_grid_blocks, mark_closed_periods
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.queries.event_log import EventLogReader

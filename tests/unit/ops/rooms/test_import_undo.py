@@ -298,8 +298,10 @@ def test_denials_that_the_import_dismissed_or_replaced_need_a_decision_again(cam
         origin = Origin.of(Requirements(15))._replace(replaces=(campus.history().decided[before[1]],))
         campus.book("smaller", seats=15, origin=origin.to_stored())
     assert (len(before), open_denials(campus.history(), TERM)) == (2, [])
+    imported = campus.history().booking(before[0])
     undo(campus)
     assert open_denials(campus.history(), TERM) == before
+    assert campus.history().booking(before[0], imported.seq).dismissed_seq == imported.dismissed_seq > 0
 
 
 def test_later_exam_does_not_keep_a_section_from_being_reinstated(campus):

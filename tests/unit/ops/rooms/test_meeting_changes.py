@@ -7,8 +7,8 @@ from datetime import date
 import pytest
 
 from es.replication.fold import Fold
-from ops.services.booking_editor import BookingEditor
-from ops.services.correction_effects import dry_run, require_previewed_outcome
+from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.correction_effects import dry_run, require_previewed_outcome
 from projections.rooms.commands import CorrectPlacements, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.moment import Moment

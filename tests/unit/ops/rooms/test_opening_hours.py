@@ -2,7 +2,7 @@ from itertools import combinations
 
 import pytest
 
-from ops.services.term_rules import format_opening_hours, parse_opening_hours
+from ops.services.terms.term_rules import format_opening_hours, parse_opening_hours
 from ops.text.translations import get_translations
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
 

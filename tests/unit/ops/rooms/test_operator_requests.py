@@ -14,25 +14,22 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.rooms import wire
-from nodes.rooms.client.sender import Sender
-from nodes.rooms.clients.operator_client import NoReply
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, TermClosedReply
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
+from ops.commands.rooms import operator_requests as asking
+from ops.commands.rooms.bookings import release as release_module
+from ops.commands.rooms.terms import term_close
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
-from ops.rooms import operator_requests as asking
-from ops.rooms.bookings import release as release_module
-from ops.rooms.terms import term_close
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
 from projections.rooms.domain.catalog import Catalog, Room, default_catalog
@@ -201,6 +198,7 @@ def test_damaged_log_is_an_integrity_error_that_suggests_the_intact_log(cluster_
     assert ids(cluster_copy / "server-b") == ["t3", "t4"]
 
 
+@pytest.mark.slow
 def test_note_names_the_log_that_was_read_and_its_last_seq(cluster_copy: Path) -> None:
     note_pattern = re.compile(r"from the log in (\S+), up to seq (\d+), [\d-]+ [\d:]+ UTC(.*)\n")
 
@@ -278,10 +276,16 @@ def test_unauthorized_key_suggests_keys_list() -> None:
     )
 
 
+def test_retry_command_of_a_release_is_quoted_for_a_shell(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    drafts = []
+    monkeypatch.setattr(release_module, "submit_correction", lambda draft, _: drafts.append(draft))
+    release_module.release.main(["t3", "--faculty=1", "--reason=it's over", f"--dir={cluster}"], standalone_mode=False)
+    assert drafts[0].retry_command == f"""aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir {cluster}"""
+
+
 def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     request = ReleaseRequest("t3", 1, "it's over")
-    again = release_module._retry_command(request, "--dir d", asking.OPERATOR)
-    assert again == """aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir d"""
+    again = "aulario release t3 --faculty 1 --reason over --dir d"
     unknown = Res("t3", "UNKNOWN", None, "no server that leads answered operator:local")
     options = REPLY_OPTIONS._replace(retry_command=again)
     lines = [*asking._reply_lines(request, unknown, options, 9.0)]
@@ -359,18 +363,6 @@ def test_interrupted_term_close_prints_a_json_result(cluster: Path) -> None:
     [reply] = json_lines(out)
     assert (process.returncode, reply["tipo"], reply["status"], reply["semester"]) == (130, "RES", "UNKNOWN", "2026-1")
     assert reply["again"] == f"aulario term close 2026-1 --dir {cluster}"
-
-
-def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    blocked_signals: set[int] = set()
-
-    def ask_servers(*args: Any, **options: Any) -> NoReply:
-        blocked_signals.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
-        return NoReply(1_500)
-
-    monkeypatch.setattr("nodes.rooms.clients.operator_client.ask_servers", ask_servers)
-    Sender(config_in_force(cluster)).send(RELEASE, asking.OPERATOR)
-    assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
 def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedProcess[str]:

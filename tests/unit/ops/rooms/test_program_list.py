@@ -41,3 +41,8 @@ def test_program_list_shows_requested_and_allocated_rooms(tmp_path: Path) -> Non
         ("Artes", "Sistemas", 2, 0, 2, 0, 2, 0, []),
     ], "a shared room counts once for each program"
     assert "Artes,Sistemas,2,0,2,0,2,0,\n" in aulario(*command, "csv").stdout, "counts are not printed as booleans"
+    assert aulario(*command, "csv", "--by", "faculty").stdout.splitlines() == [
+        "faculty_id,faculty,requests,denied,asked_classrooms,asked_labs",
+        "1,Ingeniería,5,1,410,102",
+        "2,Artes,2,0,2,0",
+    ]

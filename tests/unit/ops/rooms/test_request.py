@@ -19,9 +19,9 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.program_client import NOT_LET_IN, NoAnswer
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from ops.cli import cli
+from ops.commands.rooms.bookings.request import _connection_advice, _result_lines
+from ops.commands.terminal.exit_codes import run_and_exit
 from ops.config.directory import config_in_force
-from ops.rooms.bookings.request import _connection_advice, _result_lines
-from ops.terminal.exit_codes import run_and_exit
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S

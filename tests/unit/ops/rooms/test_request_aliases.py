@@ -6,8 +6,8 @@ import click
 import pytest
 
 from ops.cli import cli
-from ops.rooms.bookings.change import change
-from ops.rooms.imports.command import import_file
+from ops.commands.rooms.bookings.change import change
+from ops.commands.rooms.imports.command import import_file
 
 IMPORT_OPTIONS = (
     "--faculty 1 --term T --from 2030-01-07 --whole-term --columns a,b --sheet S --all-sheets --duration 50 --again "

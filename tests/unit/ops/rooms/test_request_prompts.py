@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from ops.rooms.bookings.request_prompts import resolve_mistake_warning
+from ops.commands.rooms.bookings.request_prompts import resolve_mistake_warning
 
 REQUEST = ProgramRequest("fisica", 2, 0, None, "t1", checks=True)
 

@@ -17,8 +17,8 @@ from python_calamine import CalamineWorkbook
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from nodes.imports.rooms import read_rooms
-from nodes.rooms.catalog_file import load_catalog
+from ops.config.catalog_file import load_catalog
+from ops.lists.rooms import read_rooms
 from projections.rooms.commands import OpenTerm
 from projections.rooms.domain.catalog import Room, default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -51,7 +51,9 @@ def test_check_reports_problems_and_suggests_an_option(tmp_path: Path) -> None:
     path.write_text("Sede;Edificio;Área\nNorte;A;101\n")
     refused = aulario("room", "check", path)
     assert (refused.returncode, refused.stdout) == (1, "")
-    assert refused.stderr.endswith("; write room in its place in --columns -,building,-\n")
+    assert refused.stderr.endswith("; missing roles: room, seats; choose columns with --column\n")
+    chosen = aulario("room", "check", path, "--column", "área=room", "--value", "Sede:Norte=lab", "-o", "json")
+    assert [(room["id"], room["kind"]) for room in json.loads(chosen.stdout)["rooms"]] == [("101", "lab")]
 
 
 def test_error_for_unrecognized_sheet_lists_the_other_sheets(tmp_path: Path) -> None:
@@ -60,7 +62,7 @@ def test_error_for_unrecognized_sheet_lists_the_other_sheets(tmp_path: Path) -> 
     assert aulario("room", "check", path, "--sheet", "Aulas").returncode == 0
     refused = aulario("room", "check", path, "--sheet", "Cursos").stderr
     error = "sheet Cursos: line 1 is not a recognized header: Curso,Color"
-    assert f"{error}; other sheets, for --sheet: Aulas; name the" in refused
+    assert f"{error}; other sheets, for --sheet: Aulas; missing roles: room" in refused
 
 
 def test_other_sheets_with_the_same_columns_are_named_and_read_on_request(tmp_path: Path) -> None:

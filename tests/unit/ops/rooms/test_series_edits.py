@@ -6,8 +6,8 @@ from datetime import date
 
 import pytest
 
-from ops.services.booking_editor import BookingEditor
-from ops.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.text.amendments import describe_times_by_pattern
 from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
 from projections.rooms.directory.commands import ChangeDirectory
@@ -86,10 +86,10 @@ def test_restoring_is_refused_outside_the_range_in_a_break_and_without_a_room(wi
     campus.book("Physics", "WE 08:00-10:00", seats=70)
     campus.do(campus.command(closes=("A-1",), first="2026-10-21", last="2026-10-21"))
     assert tried(campus, editor(campus).restore_meeting(october(21)), TODAY).refusal.code == NOT_FREE
-    with pytest.raises(InvalidCorrection, match="in_break"):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == "in_break"):
         editor(campus).restore_meeting(FALL.breaks[0].first)
     apply(campus, editor(campus).change_date_range(FROM_TODAY._replace(last=october(20))))
-    with pytest.raises(InvalidCorrection, match="not_cancelled"):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == "not_cancelled"):
         editor(campus).restore_meeting(october(21))
 
 
@@ -118,7 +118,7 @@ def test_a_change_of_weekday_is_not_described_as_two_meetings_a_week(campus):
 
 @pytest.mark.parametrize("values", [{"name": "Exam"}, {"needs": ("pc",)}, {"details": (("title", "Exam"),)}])
 def test_name_features_and_details_cannot_be_limited_to_a_date(campus, values):
-    with pytest.raises(InvalidCorrection, match="dated_details"):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == "dated_details"):
         amend(campus, on(october(21)), seats=35, **values)
 
 
@@ -156,7 +156,7 @@ TUESDAY = parse_meeting_times(["TU 10:00-12:00"])
 )
 def test_times_that_the_booking_cannot_follow_are_refused(campus, times, scope, values, code):
     campus.book("Seminar", "TU 10:00-12:00", **times)
-    with pytest.raises(InvalidCorrection, match=code):
+    with pytest.raises(InvalidCorrection, check=lambda error: error.code == code):
         BookingEditor(booking(campus, "Seminar"), campus.command()).build_amendment(scope, **values)
 
 

@@ -10,11 +10,11 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
+from ops.commands.log.event_summaries import export_events_with_calendars
+from ops.commands.log.event_table import print_events_as_they_arrive
+from ops.commands.log.step_exporter import StepExporter
 from ops.lab.scratch_directory import find_free_base_port
-from ops.log.event_summaries import export_events_with_calendars
-from ops.log.event_table import print_events_as_they_arrive
 from ops.log.reader import committed_batches
-from ops.log.step_exporter import StepExporter
 from projections.rooms.commands import Amendment, CorrectPlacements, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import parse_meeting_times

@@ -8,8 +8,10 @@ import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
+from projections.rooms.commands import Amendment, CorrectPlacements
 from tests.unit.ops.command import aulario, json_lines
-from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, TWO_WEEKS, Campus
+from tests.unit.ops.log.test_replay_command import store
+from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, TWO_WEEKS, Campus
 
 
 @pytest.fixture(scope="module")
@@ -39,6 +41,25 @@ def test_json_and_csv_have_one_row_for_each_decision(today):
     for rows in (json_lines(today(*options, "json")), csv.DictReader(today(*options, "csv").splitlines())):
         assert [(row["kind"], row["first"], row["last"]) for row in rows] == expected
     assert [row["room"] for row in json_lines(today(*options, "json", "--faculty", 2))] == ["A-1"]
+
+
+def test_at_lists_the_classes_that_were_over_capacity_then(tmp_path):
+    campus = Campus(40)
+    campus.begin_epoch()
+    campus.book("Algebra", *MO_WE)
+    for day, seats in (("2026-09-14", 45), ("2026-10-12", 35)):
+        campus.set_log_time(day)
+        amendment = Amendment(1, "Algebra", seats=seats)
+        campus.do(CorrectPlacements(day, TERM, ANA, "enrollment", amendments=(amendment,), since=day))
+    log = store(tmp_path / "log", campus.batches)
+
+    def over_capacity(at):
+        result = aulario("today", log, "--at", at, "-o", "json", environ={"AULARIO_NOW": "2027-02-01"})
+        assert result.returncode == 0, result.stderr
+        return [(row["kind"], row["seats"], row["room_seats"], row["first"]) for row in json_lines(result.stdout)]
+
+    assert over_capacity("2026-09-22") == [("over_capacity", 45, 40, "2026-09-23")]
+    assert over_capacity("2026-09-10") == over_capacity("2026-10-20") == []
 
 
 def test_today_with_free_option_counts_free_rooms_per_hour(today):

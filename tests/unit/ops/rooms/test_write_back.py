@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+from functools import partial
 from io import BytesIO, StringIO
 from xml.etree.ElementTree import fromstring
 from zipfile import ZipFile
@@ -11,9 +12,11 @@ import pytest
 from python_calamine import CalamineWorkbook
 from xlsxwriter import Workbook
 
-from nodes.imports.requests import TermDetails, read_requests
+from ops.lists.requests import TermDetails, read_requests
+from ops.lists.values.meanings import Answers, parse_value_option
+from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
-from ops.services.imports.write_back import ReadOptions, copy_file_with_rooms
+from ops.services.imports.write_back import copy_file_with_rooms
 from ops.text.translations import get_translations
 from ops.web.actions import import_archive
 from ops.web.actions.import_archive import FileStore, ImportFile
@@ -298,3 +301,16 @@ def test_row_finds_its_booking_after_changes_by_its_list_and_by_hand():
     registrar.send("Art,A,40,Tu 8-10", HEADER)
     registrar.amend(0, hours=parse_meeting_times(["WE 08:00-10:00"]))
     assert results(registrar, HEADER + "Art,A,40,Tu 8-10") == [("plain", "allocated for other times: Wed 8:00-10:00")]
+
+
+@pytest.mark.parametrize("faculty_id", [None, 1])
+def test_rows_find_their_rooms_without_the_column_that_gave_labs_and_weeks(faculty_id):
+    registrar, lines = Registrar(has_dates=True, is_activated=True), ["Course,Section,Students,Hours,Type"]
+    lines += ["Art,1,20,Mo 8-9,T", "Art,1,20,Tu 8-9,P", "Law,1,80,We 8-9,Intro"]
+    meanings = tuple(map(parse_value_option, ("Type:P=lab", "Type:Intro=weeks:1-2")))
+    registrar.read = partial(registrar.read, answers=Answers(meanings))
+    registrar.send("\n".join(lines).replace("Tu", "Fr"), "")
+    registrar.send("\n".join(lines), "")  # the lab moves
+    rows = results(registrar, "\n".join(line.rpartition(",")[0] for line in lines), faculty_id=faculty_id)
+    assert [room for room, _ in rows] == ["computers", "lab", "large"]
+    assert [note for _, note in rows] == ["", "", ""]

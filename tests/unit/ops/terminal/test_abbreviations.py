@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from ops.terminal.abbreviations import abbreviate_ids, expand_abbreviated_id
-from ops.terminal.exit_codes import CommandExit
+from ops.commands.terminal.abbreviations import abbreviate_ids, expand_abbreviated_id
+from ops.errors import OperationError
 
 FIRST = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
 TWIN = "362546fd-a4ff-4dc8-89f4-c8e34292d80a"
@@ -42,5 +42,5 @@ def test_prefix_needs_eight_characters_in_either_case(typed, expected):
 
 
 def test_ambiguous_prefix_is_refused_with_the_candidates():
-    with pytest.raises(CommandExit, match=f"ambiguous; 2 ids start with it:\n  {FIRST}\n  {TWIN}$"):
+    with pytest.raises(OperationError, match=f"ambiguous; 2 ids start with it:\n  {FIRST}\n  {TWIN}$"):
         expand_abbreviated_id("362546fd", [TWIN, OTHER, FIRST])

@@ -13,8 +13,9 @@ import pytest
 
 from es.errors import LogWriteFailed
 from nodes.keys.key_file import KeysError
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit, run_and_exit
-from ops.terminal.options import process_options
+from ops.commands.terminal.exit_codes import run_and_exit
+from ops.commands.terminal.options import process_options
+from ops.errors import INTEGRITY, REFUSED, UNREACHABLE, USAGE, OperationError
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
 
@@ -22,7 +23,7 @@ from tests.waiting import WITHIN_S
 @pytest.mark.parametrize(
     ("error", "message", "exit_code"),
     [
-        (CommandExit("the logs differ", INTEGRITY), "the logs differ", INTEGRITY),
+        (OperationError("the logs differ", INTEGRITY), "the logs differ", INTEGRITY),
         (LogWriteFailed("the log could not be written"), "the log could not be written", UNREACHABLE),
         (OSError(errno.EMFILE, os.strerror(errno.EMFILE)), "Too many open files", REFUSED),
         (OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "x"), "x: No space left on device", UNREACHABLE),

@@ -8,7 +8,7 @@ import re
 import pytest
 from rich.cells import cell_len
 
-from ops.terminal.listing import print_compact_table
+from ops.commands.terminal.listing import print_compact_table
 from tests.pseudo_terminal import terminal
 
 ALGEBRA = {"term": "2026-2", "course": "Algebra", "room": "A-1", "labs": None, "at": "2026-08-03 14:30:00"}

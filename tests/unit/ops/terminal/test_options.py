@@ -8,15 +8,24 @@ from pathlib import Path
 import pytest
 
 from nodes.rooms.principals import principal
-from nodes.rooms.wire.schema import CloseRequest, ProgramRequest, ReleaseRequest
-from ops.rooms import operator_requests as asking
-from ops.rooms.bookings import release as release_module
-from ops.rooms.bookings import request
-from ops.rooms.terms import term_close
-from ops.terminal.options import format_cluster_flag
+from nodes.rooms.wire.schema import CloseRequest, ProgramRequest
+from ops.commands.rooms import operator_requests as asking
+from ops.commands.rooms.bookings import release as release_module
+from ops.commands.rooms.bookings import request
+from ops.commands.rooms.terms import term_close
+from ops.config.command_lines import format_cluster_flag
 
 TEXTS = ["plain", "two words", "it's", "--help", "-x", "-", "--", "--x=y"]
 OPERATOR = principal("operator:ana")
+
+
+@pytest.fixture
+def directory(tmp_path: Path, monkeypatch) -> Path:
+    """A cluster directory without a log."""
+    monkeypatch.chdir(tmp_path)
+    Path("d").mkdir()
+    Path("d/aulario.toml").touch()
+    return Path("d")
 
 
 def words(command: str, verb: str) -> list[str]:
@@ -44,17 +53,23 @@ def test_request_retry_command_round_trips(text: str) -> None:
     }.items() <= params.items()
 
 
+def release_retry_command(monkeypatch, *arguments: str) -> str:
+    """Return the command that `aulario release` would print if the outcome were unknown."""
+    drafts = []
+    monkeypatch.setattr(release_module, "submit_correction", lambda draft, _: drafts.append(draft))
+    release_module.release.main(["--faculty", "7", "--as", str(OPERATOR), *arguments], standalone_mode=False)
+    return drafts[0].retry_command
+
+
 @pytest.mark.parametrize("text", TEXTS)
-def test_release_retry_command_round_trips(text: str) -> None:
-    again = release_module._retry_command(
-        ReleaseRequest(text, 7, text), format_cluster_flag(Path("d"), Path(text)), OPERATOR
-    )
+def test_release_retry_command_round_trips(text: str, directory: Path, monkeypatch) -> None:
+    again = release_retry_command(monkeypatch, f"--reason={text}", "--dir", str(directory), "--", text)
     params = release_module.release.make_context("release", words(again, "release")).params
     assert {
         "transaction": text,
         "faculty_id": 7,
         "reason": text,
-        "config_file": Path(text),
+        "directory": directory,
         "principal": OPERATOR,
     }.items() <= params.items()
 
@@ -65,6 +80,6 @@ def test_term_close_retry_command_round_trips(text: str) -> None:
     assert term_close.close.make_context("close", words(again, "term close")).params["name"] == text
 
 
-def test_retry_command_has_plain_syntax_for_ordinary_values() -> None:
-    again = release_module._retry_command(ReleaseRequest("t1", 7, "it leaks"), "--dir d", OPERATOR)
+def test_retry_command_has_plain_syntax_for_ordinary_values(directory: Path, monkeypatch) -> None:
+    again = release_retry_command(monkeypatch, "t1", "--reason", "it leaks", "--dir", str(directory))
     assert again == "aulario release t1 --faculty 7 --reason 'it leaks' --dir d --as operator:ana"

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from ops.terminal.output import join_names, print_rows, print_table, printable_text
-from ops.terminal.wrapping import echo
+from ops.commands.terminal.output import print_rows, print_table
+from ops.commands.terminal.wrapping import echo
+from ops.text.formatting import join_names, printable_text
 from tests.pseudo_terminal import terminal
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S

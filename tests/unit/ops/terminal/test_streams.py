@@ -94,7 +94,7 @@ def test_audit_verdict_reaches_stderr_when_stdout_is_lost(history: Path, redirec
 
 INTERRUPTED_AS_IT_WAS_WRITTEN = """
 import os, signal, sys
-from ops.terminal import streams
+from ops.commands.terminal import streams
 
 write = streams._Stream.write
 
@@ -127,7 +127,7 @@ def test_interrupted_write_is_not_repeated() -> None:
 
 MORE_THAN_A_PIPE_TAKES = """
 import os
-from ops.terminal import streams
+from ops.commands.terminal import streams
 
 streams.install_safe_streams()
 try:

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from nodes.imports.files.diagnostics import SENTENCES
+from ops.lists.files.diagnostics import SENTENCES
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.queries.room_status import STATES
 

@@ -11,8 +11,8 @@ from urllib.parse import urlencode
 import pytest
 
 from es.limits import ENTRY_BYTES_MAX
-from nodes.imports.files.workbook import ROWS_MAX
 from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.lists.files.workbook import ROWS_MAX
 from ops.web.actions.uploads import MEMORY_BYTES_MAX, Uploads
 from ops.web.api import app as api_app
 from ops.web.api.problems import ApiError

@@ -4,6 +4,7 @@ import pytest
 
 from nodes.config.cluster import single_host_config
 from ops.web.actions.commands import AT_ONCE, CommandSender, start_thread
+from ops.web.live.log_follower import LogFollower
 
 
 def test_commands_that_fail_free_their_slots(tmp_path):
@@ -11,7 +12,8 @@ def test_commands_that_fail_free_their_slots(tmp_path):
         raise OSError("too many open files")
 
     async def scenario():
-        sender = CommandSender(single_host_config(tmp_path, cluster_id="campus", faculties=1), None, wait_s=30)
+        config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
+        sender = CommandSender(config, LogFollower(config), wait_s=30)
         for key in range(AT_ONCE + 1):
             with pytest.raises(OSError, match="too many open files"):
                 await sender._send_unless_in_flight(key, lambda: start_thread(fail), lambda: None)

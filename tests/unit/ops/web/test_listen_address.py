@@ -18,8 +18,8 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.application_lookup import initial_principals
 from ops.config.directory import config_in_force, prepare_cluster
 from ops.config.web_address import web_base_url, web_port
+from ops.errors import OperationError
 from ops.lab.scratch_directory import find_free_base_port
-from ops.terminal.exit_codes import CommandExit
 from tests.process.running_cluster import spawn, wait_for
 from tests.waiting import WITHIN_S
 
@@ -112,7 +112,7 @@ def test_bind_failure_names_the_address_and_closes_the_loopback_socket():
     port = find_free_base_port()
     with socket.create_server(("127.0.0.2", port)):
         error = f"the server cannot listen on 127.0.0.2:{port}: Address already in use"
-        with pytest.raises(CommandExit, match=error), open_listeners("the server", ip_address("127.0.0.2"), port):
+        with pytest.raises(OperationError, match=error), open_listeners("the server", ip_address("127.0.0.2"), port):
             pass
     socket.create_server(("127.0.0.1", port)).close()
 

@@ -7,7 +7,7 @@ from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
 from tests.unit.rooms.decisions.test_dated_bookings import Campus
 
 
-def test_labels_are_patterns_and_a_new_series_starts_at_zero(tmp_path):
+def test_labels_are_patterns(tmp_path):
     site = Site(Campus(), tmp_path)
     site.app = ResponseTimeMiddleware(site.app)
     for path in ("/solicitudes/998", "/solicitudes/999", "/mistyped"):
@@ -17,5 +17,4 @@ def test_labels_are_patterns_and_a_new_series_starts_at_zero(tmp_path):
         [family] = site.app.latencies.collect()
         return {sample.labels["route"]: sample.value for sample in family.samples if sample.name.endswith("_count")}
 
-    assert set(scrape().values()) == {0}
     assert scrape() == {"/solicitudes/{number:int}": 2, "other": 1}

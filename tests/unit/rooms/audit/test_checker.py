@@ -120,6 +120,7 @@ MUTANTS: dict[str, tuple[str, Edit]] = {
     "registered by another faculty": ("actor", lambda e: change(e, "ProgramRegistered", 0, actor="faculty:2")),
     "no such room": ("reference", grant((440,) * 7, (1, 2))),
     "a negative room": ("reference", grant((-1,) * 7, (1, 2))),
+    "no such program": ("reference", lambda e: without(e, "ProgramRegistered")),
     "no such term": ("reference", lambda e: without(e, "TermOpened")),
 }
 

@@ -10,7 +10,8 @@ from click.testing import CliRunner
 from es.codec import GENESIS_HASH, encode_batch
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
-from ops.log.audit import check, check_logs
+from ops.commands.log.audit import check
+from ops.log.audit import check_logs
 from projections.rooms import events
 from projections.rooms.audit.checker import ObservedResult, audit_rooms, check_rooms
 from projections.rooms.commands import CloseTerm, OpenTerm, Release
@@ -98,6 +99,47 @@ def test_skips_breaks_flag_decides_whether_listed_weeks_include_a_term_break(cam
     campus.book("first", weeks=parse_week_ranges(["4-6"]), skips_breaks=skips_breaks)
     campus.book("second", **on(BREAK_MONDAY))
     assert forge(campus, "Reserved", in_first_room) == violations
+
+
+@pytest.mark.parametrize("repeats", [1, 2])
+def test_amendment_must_not_extend_into_another_booking(campus, repeats):
+    campus.book("first")
+    campus.book("second", hours=parse_meeting_times(["MO 10:00-12:00"]))
+    campus.amend("second", {}, seats=5)
+
+    def edit(corrected):
+        amended = events.Amended(*corrected.amendments[0])._replace(hours=parse_meeting_times(["MO 09:00-12:00"]))
+        return corrected._replace(amendments=(amended,) * repeats)
+
+    assert forge(campus, "Corrected", edit) == DOUBLE_GRANT
+
+
+def test_amendment_that_stops_skipping_breaks_needs_the_room_in_breaks(campus):
+    campus.book("first", **on(BREAK_MONDAY))
+    campus.book("second", weeks=parse_week_ranges(["4-6"]), skips_breaks=True)
+    campus.amend("second", {}, seats=5)
+    assert forge(campus, "Corrected", with_amendment(skips_breaks=False)) == DOUBLE_GRANT
+
+
+def test_one_correction_must_not_move_two_bookings_into_the_same_free_time(campus):
+    campus.book("other", hours=parse_meeting_times(["TU 08:00-10:00"]), seats=60)
+    campus.book("first")
+    campus.book("second")
+    campus.move("first", "A1", "A3", {})
+    changes = events.Moved(1, "first", 0, 2), events.Moved(1, "second", 1, 2)
+    assert forge(campus, "Corrected", lambda event: event._replace(changes=changes)) == [
+        "double-grant: room A3 is granted to transaction second of faculty 1 but not free"
+    ]
+
+
+def test_dates_that_were_valid_in_one_term_are_checked_again_in_another(campus):
+    campus.book("first", last="2027-03-15")
+    spring = events.recorded_requirements_of(record_of(campus.events("Reserved")[-1]))
+    campus.set_dates("autumn", "2027-08-16", "2027-12-10")
+    campus.book("second", term="autumn")
+    assert forge(campus, "Reserved", with_fields(**spring._asdict())) == [
+        "calendar: transaction second of faculty 1 states a day that is not within its term"
+    ]
 
 
 @pytest.mark.parametrize(("day", "violations"), [("2027-03-08", DOUBLE_GRANT), ("2027-03-15", [])])

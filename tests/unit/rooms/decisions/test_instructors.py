@@ -6,7 +6,7 @@ from datetime import date
 
 import pytest
 
-from ops.services.booking_editor import BookingEditor
+from ops.services.bookings.booking_editor import BookingEditor
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import (
     Amendment,
@@ -16,7 +16,7 @@ from projections.rooms.commands import (
     Reserve,
     SetTermRules,
 )
-from projections.rooms.directory.events import GrantCreated, RolesAssigned
+from projections.rooms.directory.events import FormatLevelRaised, GrantCreated, RolesAssigned
 from projections.rooms.directory.grants import FEED, PERSON
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
@@ -25,6 +25,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.web.mail.campus import FACULTY, LUIS, OPERATOR, TERM, Campus
 from tests.unit.rooms.directory.office import grant, holder_of
+from tests.unit.rooms.personal_meetings import personal_meetings
 
 EVA, TOM = "eva@example.edu", "tom@example.edu"
 BY_EVA = Attribution("Eva@example.edu", PROXY, role="requester")
@@ -121,10 +122,15 @@ def test_meeting_cannot_be_cancelled_once_it_has_begun(campus):
 
 
 def test_term_must_be_open_to_everyone(campus):
-    assert RequestHistory.of(campus.batches).teaches_in_open_term(EVA)
     campus.run(SetTermRules("close", TERM, OPERATOR, "faculties"))
     assert refusal_of(campus, CANCEL) == "TERM_NOT_OPEN"
-    assert not RequestHistory.of(campus.batches).teaches_in_open_term(EVA)
+
+
+@pytest.mark.parametrize("open_to", ["operators", "faculties"])
+@pytest.mark.parametrize("published", [True, False])
+def test_teaching_gives_access_while_the_term_is_published(campus, open_to, published):
+    campus.run(SetTermRules("close", TERM, OPERATOR, open_to, published=published))
+    assert RequestHistory.of(campus.batches).teaches_in_open_term(EVA) == published
 
 
 def test_class_passes_to_another_instructor(campus):
@@ -195,3 +201,23 @@ def test_accounts_are_read_as_people_type_them(text):
 def test_other_texts_are_not_accounts(text):
     with pytest.raises(InvalidAccounts):
         parse_accounts(text)
+
+
+def test_instructor_cannot_cancel_a_colleagues_meeting_and_the_audit_would_report_it(campus, monkeypatch):
+    campus.change(FormatLevelRaised(4))
+    substitute = Amendment(1, "Calculus", accounts=(TOM,), assignments=())
+    campus.correct(amendments=(substitute,), first="2026-10-12", last="2026-10-12")
+    campus.run(amend(cancels=True, first="2026-10-19", last="2026-10-19")._replace(transaction_id="own"))
+    campus.verify()
+    assert refusal_of(campus, CANCEL) == "FORBIDDEN"
+    monkeypatch.setattr("projections.rooms.machine.decide_under_rules", lambda *values: values[-3](*values[-2:]))
+    campus.run(CANCEL)
+    assert "of their own" in str(check_rooms(campus.batches))
+
+
+def test_substitute_takes_a_meeting_that_moves_in_the_same_amendment(campus):
+    campus.change(FormatLevelRaised(4))
+    move = Amendment(1, "Calculus", dates=(("2026-10-13", 480, 600),), accounts=(TOM,), assignments=())
+    campus.correct(amendments=(move,), first="2026-10-12", last="2026-10-12")
+    meetings = personal_meetings(RequestHistory.of(campus.batches), TOM)
+    assert [meeting.day for meeting, booking in meetings if booking.name == "Calculus"] == [date(2026, 10, 13)]

@@ -10,7 +10,7 @@ import pytest
 
 from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import fields_of
-from ops.services.correction_effects import require_previewed_outcome
+from ops.services.bookings.correction_effects import require_previewed_outcome
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import (
     Amendment,
@@ -182,7 +182,6 @@ def test_request_expires_when_it_begins_after_a_clock_change(campus, zone, day, 
         time = log_time_in(ZoneInfo(zone), now_us)
         return time.astimezone(timezone(time.utcoffset())) if is_machine_zone else time
 
-    campus.machine._local_time = local_time
     campus.machine.settings = replace(campus.machine.settings, local_time=local_time)
     campus.set_rules(answer_days=60)
     campus.ask("talk", on(f"{day} 10:00-11:00"))

@@ -17,6 +17,14 @@ def test_answers_need_level_3_and_are_logged_once(office):
     assert len(office.events("ImportAnswersSaved")) == 1
 
 
+def test_titles_need_level_4(office):
+    titled = ANSWERS._replace(titles=("Course", "Type"))
+    office.change(FormatLevelRaised(3))
+    assert office.change(titled) == "NOT_ACTIVATED"
+    office.change(FormatLevelRaised(4))
+    assert (office.change(titled), office.directory.import_answers) == ("ACCEPTED", [titled])
+
+
 def test_coordinator_drops_only_the_answers_of_their_faculty(office):
     office.change(FormatLevelRaised(3))
     office.change(ANSWERS)

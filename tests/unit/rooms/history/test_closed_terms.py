@@ -10,7 +10,7 @@ import pytest
 
 from es.log import snapshot
 from ops.log.reader import open_log_readonly
-from ops.rooms.options.allocation_filter import AllocationFilter
+from ops.services.listings import AllocationFilter
 from projections.rooms.history import parameter_table
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory

@@ -8,7 +8,7 @@ import uuid
 import pytest
 
 from es.codec import GENESIS_HASH, LogEntry, encode_batch
-from ops.log.event_summaries import brief_event_row, event_row, export_events_with_calendars
+from ops.commands.log.event_summaries import brief_event_row, event_row, export_events_with_calendars
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter

@@ -8,8 +8,8 @@ from unittest.mock import patch
 from uuid import uuid4
 
 from es.replication.fold import Fold
-from nodes.imports.requests import read_requests
 from nodes.rooms.wire.schema import ProgramRequest
+from ops.lists.requests import read_requests
 from ops.services.imports.import_preview import unreadable_row_sections
 from ops.services.imports.import_results import ImportReport
 from ops.services.imports.import_undo import plan_undo

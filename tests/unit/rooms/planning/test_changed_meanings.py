@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from functools import partial
 from itertools import permutations
 
 import pytest
 
-from nodes.imports.values.meanings import Answers, parse_value_option
+from ops.lists.values.meanings import Answers, parse_value_option
 from tests.unit.rooms.planning.registrar import Registrar
 
 LISTS = {
@@ -26,7 +27,9 @@ MEANINGS = (
 
 
 def send(registrar, text, values, **options):
-    registrar.read = partial(Registrar.read, registrar, answers=Answers(tuple(map(parse_value_option, values))))
+    """Import a list with these meanings instead of the earlier ones, or without any answers if `values` is None."""
+    answers = Answers() if values is None else Answers(tuple(map(parse_value_option, values)), forgets=True)
+    registrar.read = partial(Registrar.read, registrar, answers=answers)
     return registrar.send(text, "", replaces=None, **options)
 
 
@@ -130,3 +133,53 @@ def test_unclear_row_keeps_the_booking_that_a_meaning_renamed():
     send(registrar, text, ["Course:Art=text:Drawing"])
     send(registrar, text.replace("Tu", "Xq"), (), releases_missing=True)
     assert registrar.names() == {"Drawing A", "Law A"}
+
+
+def without_types(text):
+    return re.sub(r"\b(Type|P|T),", "", text)
+
+
+@pytest.mark.parametrize("name", LISTS)
+@pytest.mark.parametrize("values", MEANINGS[1:4], ids=" ".join)
+def test_list_without_the_column_keeps_what_its_meanings_gave(name, values):
+    registrar = Registrar(has_dates=True, is_activated=True)
+    send(registrar, LISTS[name], values)
+    before = booked(registrar)
+    assert not send(registrar, without_types(LISTS[name]), None, releases_missing=True).rows_to_send
+    assert (set(registrar.kinds()), booked(registrar)) == ({"unchanged"}, before)
+
+
+@pytest.mark.parametrize("name", ["one row", "two rows"])
+@pytest.mark.parametrize("values", MEANINGS[1:4], ids=" ".join)
+def test_list_without_the_column_moves_a_meeting_and_its_meaning_can_still_be_withdrawn(name, values):
+    registrar, fresh, plain = (Registrar(has_dates=True, is_activated=True) for _ in range(3))
+    moved = LISTS[name].replace("Tu 8-9", "We 10-11")
+    send(registrar, LISTS[name], values)
+    send(registrar, without_types(moved), None)
+    send(fresh, moved, values)
+    assert booked(registrar) == booked(fresh)
+    registrar.read = partial(Registrar.read, registrar, answers=Answers([parse_value_option("Type:P=nothing")]))
+    registrar.send(moved, "", replaces=None)
+    send(plain, moved, None)
+    assert booked(registrar) == booked(plain)
+
+
+def test_list_without_the_column_keeps_the_lab_of_a_row_without_meeting_times():
+    registrar = Registrar()
+    send(registrar, "Course,Type,Seats\nArt,P,10\n", ["Type:P=lab"])
+    assert not send(registrar, "Course,Seats\nArt,10\n", None).rows_to_send
+
+
+def test_denied_lab_is_not_retried_as_a_classroom():
+    registrar = Registrar()
+    registrar.send("Course,Section,Labs,Seats,Hours\nArt,A,1,900,Tu 8-9\n", "")
+    send(registrar, "Course,Section,Hours\nArt,A,Tu 8-9\n", None, again=True)
+    assert registrar.kinds() == ["unplaced"]
+
+
+def test_one_row_for_a_lecture_and_its_lab_is_a_conflict():
+    registrar = Registrar()
+    send(registrar, LISTS["two rows"], ["Type:P=lab"])
+    before = booked(registrar)
+    send(registrar, "Course,Section,Hours\nArt,A,Mo Tu 8-9\n", None, releases_missing=True)
+    assert (registrar.kinds(), booked(registrar)) == (["conflicting"], before)

@@ -6,9 +6,9 @@ from datetime import date
 
 import pytest
 
-from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.text.row_changes import cross_listing_in_words
 from projections.rooms.commands import (
     BAD_FIELD,

@@ -7,7 +7,7 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.imports.requests import TermDetails, read_requests
+from ops.lists.requests import TermDetails, read_requests
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, SetTermDates, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, weeks_in
 from projections.rooms.domain.periods import Times

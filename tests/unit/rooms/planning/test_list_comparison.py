@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ops.services.correction_effects import build_exact_amendment
+from ops.services.bookings.correction_effects import build_exact_amendment
 from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm, Release
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
 from projections.rooms.domain.origin import Origin

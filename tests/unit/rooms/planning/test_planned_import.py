@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from uuid import NAMESPACE_OID, uuid5
 
-from nodes.imports.requests import RequestImport
 from nodes.rooms.wire import result_message
-from ops.rooms.imports.import_output import print_room_plan
+from ops.commands.rooms.imports.import_output import print_room_plan
+from ops.lists.requests import RequestImport
 from ops.services.imports.import_results import ImportReport
 from ops.services.imports.preview_mismatches import PreviewMismatch, find_mismatch_cause, options_for_remaining_rows
 from ops.text.translations import get_translations

@@ -2,7 +2,7 @@
 
 from datetime import date
 
-from ops.services.booking_editor import build_exact_amendment
+from ops.services.bookings.booking_editor import build_exact_amendment
 from projections.rooms.commands import ACCEPTED, Reserve, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised

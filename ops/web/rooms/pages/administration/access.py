@@ -23,6 +23,7 @@ from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, AccessGrant
+from ops.services.outside_accounts import outside_account_notes
 from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, roles_in_words
 from ops.text.translations import Translations
 from ops.web.actions.account_names import find_similar_account, is_account_name
@@ -40,11 +41,11 @@ from ops.web.rooms.pages.administration.person import (
     person_page_values,
     remove_person,
 )
-from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.paging import Page, select_page
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, SIGN_IN, signed_in_user
+from ops.web.views.faculty_order import ordered_faculties
+from ops.web.views.paging import Page, select_page
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.history.store import RequestHistory
 
@@ -83,14 +84,16 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             for faculty_id, name in ordered_faculties(config.faculty_names(), history).items()
             if {principals.faculty(faculty_id), principals.program(faculty_id)} <= available
         }
-        grants, grantable = _manageable_grants(person, people)[::-1], _grantable_principals(person)
+        grants, grantable = _manageable_grants(person, people)[::-1], _grantable_principals(person, history)
         roles = _token_roles(person, ordered_faculties(config.faculty_names(), history), translate)
         query = clean_text(request.query_params.get("buscar", ""))
 
-        def list_people() -> Page:
+        def list_people() -> tuple[Page, int]:
+            """Return a page of people, and the number of lecturers that only a search lists."""
             configured = people.roles.configured_roles()
             rows = search_people(history, reversed(grants), configured, query, config.faculty_names(), translate)
-            return select_page(rows, request.query_params.get("pagina", ""), PEOPLE_PER_PAGE)
+            listed = [row for row in rows if query or not row.is_lecturer]
+            return select_page(listed, request.query_params.get("pagina", ""), PEOPLE_PER_PAGE), len(rows) - len(listed)
 
         defaults: dict[str, Any] = {
             "list_people": list_people,
@@ -135,6 +138,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         values = person_page_values(request, history, name) | typed
         configured = get_site_context(request).sessions.roles.configured_roles()
         roles = assigned_roles(name, values["logged"], configured)
+        notes = outside_account_notes(config, filter(None, [values["logged"].account]))
+        values["warnings"] = [note.text(translations_for(request)) for note in notes]
         values["roles"] = roles and roles_in_words(roles, config.faculty_names(), translations_for(request))
         return render_access_page(request, status, "rooms/access_person.html", **values)
 
@@ -144,7 +149,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         if "asigna" in form:
             return change_role(request, form)
         if "desvincula" in form:
-            return clear_binding(request, _require_account(form["desvincula"]))
+            return clear_binding(request, history, _require_account(form["desvincula"]))
         if "revoca" in form:
             query = {"persona": str(form["persona"])} if "persona" in form else {}
             return _revoke_selected_grants(request, lambda grant: form["revoca"] in (grant.id, grant.hash), **query)
@@ -163,7 +168,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         faculty_ids = list(map(str, form.getlist("facultad")))
         if errors := find_faculty_errors(request, role, faculty_ids):
             return render_person_page(request, account, 400, errors=errors, role=role, coordinated=faculty_ids)
-        return assign_role(request, account, role, faculty_ids)
+        return assign_role(request, account, role, faculty_ids, config.faculty_names())
 
     def add_account(request: Request, form: FormData) -> Response:
         name, translate = clean_text(str(form.get("nombre", ""))), translations_for(request)
@@ -175,7 +180,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             errors["nombre"] = translate("access.was_removed" if logged.is_blocked else "access.has_role", name=name)
         if errors:
             return render_access_page(request, 400, errors=errors, name=name, role=role, faculty=faculty)
-        return assign_role(request, logged.account, role, [faculty])
+        return assign_role(request, logged.account, role, [faculty], config.faculty_names())
 
     def create_link(request: Request, form: FormData) -> Response:
         person, people, translate = (
@@ -231,7 +236,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         selected, is_confirmed = list(map(str, form.getlist("como"))), form.get("confirmado") == name
         chosen = selected or role.split()
         show_errors = partial(render_access_page, request, 400, token_name=name, token_role=role, chosen=selected)
-        grantable = _grantable_principals(person)
+        grantable = _grantable_principals(person, history)
         if not grantable.keys() >= set(chosen):
             raise HTTPException(403)
         if not chosen:
@@ -295,18 +300,22 @@ def _manageable_grants(person: SignedInUser, people: UserSessions) -> list[Acces
     return [token for token in all_tokens if token.creator == person.audit_name]
 
 
-def _grantable_principals(person: SignedInUser) -> dict[str, Principal]:
+def _grantable_principals(person: SignedInUser, history: RequestHistory) -> dict[str, Principal]:
+    """Return the principals that a person may give a token. None of them reads more than the person."""
     if person.grant and not operator_principal(person):
         return {}  # a token would outlast the link
     roles = [principal for principal in person.identities if principal.kind in ROLES]
     if operator_principal(person):
         roles.append(principals.REQUESTER)
+    if roles and tokens.allows_visitors(history.directory):
+        roles.append(principals.VISITOR)
     return {str(role): role for role in roles}
 
 
 def _token_roles(person: SignedInUser, faculties: Mapping[int, str], translate: Translations) -> dict[str, str]:
-    """Return the name of each role by its principals, which are sorted and separated by spaces."""
-    roles = {str(tokens.READ_ONLY): translate(f"access.roles.{READER}")}
+    """Return the name of each role by its principals, sorted and separated by spaces. The first is proposed."""
+    roles = {str(principals.VISITOR): translate("tokens.visitor")}
+    roles[str(tokens.READ_ONLY)] = translate(f"access.roles.{READER}")
     if operator := operator_principal(person):
         roles[str(operator)] = translate(f"access.roles.{OPERATOR}")
     roles[str(principals.REQUESTER)] = translate(f"access.roles.{REQUESTER}")

@@ -1,4 +1,4 @@
-"""The steps that prepare a term: its rooms, its dates, its courses and, if wanted, its rules."""
+"""The steps that prepare a term: its rooms, its dates, its courses, and its rules and status."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from ops.web.actions.commands import operator_principal
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.views.links import RULES_PATH, url_with_query
+from ops.web.views.links import RULES_PATH, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 
@@ -38,10 +38,12 @@ def first_steps(
         SetupStep("dates", url_with_query("/periodos/fechas", query), map_builder.calendar(term) is not None),
         SetupStep("requests", url_with_query("/pedir/lista", query), has_courses(history, term), example="cursos"),
     ]
-    if all(step.is_done for step in steps):
+    # A term works without rules, so the last step alone does not keep the list on the page, unless it is a draft.
+    is_published = history.is_published(term)
+    if is_published and all(step.is_done for step in steps):
         return ()
-    # A term works without rules, so this step alone does not keep the list on the page.
-    return [*steps, SetupStep("rules", url_with_query(RULES_PATH, query), history.rules(term) is not None)]
+    is_done = is_published and history.rules(term) is not None
+    return [*steps, SetupStep("rules" if is_published else "publish", url_with_query(RULES_PATH, query), is_done)]
 
 
 def has_courses(history: RequestHistory, term: str) -> bool:

@@ -10,13 +10,13 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
+from ops.config.command_lines import pasteable_command
 from ops.log.event_criteria import KINDS
-from ops.terminal.options import pasteable_command
-from ops.terminal.output import XLSX
 from ops.text.actors import actor_in_words, person_in_words
 from ops.text.dates import date_in_words, dates_in_words
 from ops.text.events import EventRow, breaks_in_words, build_event_row, event_in_words, steps_in_words
 from ops.text.meeting_times import hours_in_words
+from ops.text.output_formats import XLSX
 from ops.text.placements import closure_updates_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
@@ -26,11 +26,11 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.live.log_verification import LogVerifier
 from ops.web.rooms.pages.administration.import_list import import_result_in_words
 from ops.web.rooms.pages.administration.log_filters import LogFilters
-from ops.web.rooms.views.downloads import table_download_response
-from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, run_download_in_worker, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.downloads import table_download_response
+from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
@@ -39,6 +39,7 @@ from projections.rooms.queries.request_schedules import (
     closure_updates,
     revisions_at,
 )
+from projections.rooms.queries.visibility import Reader
 
 PATH: Final = "/registro"
 DENIED: Final = "Denied"
@@ -88,7 +89,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
     async def show_log_page(request: Request) -> Response:
         verifier.verify_if_stale()
         params, translate, last = request.query_params, translations_for(request), follower.history.seq
-        filters = LogFilters(params, follower.history, translate)
+        filters, reader = LogFilters(params, follower.history, translate), signed_in_user(request).reader
         events = filters.matching_events(_parse_optional_int(params.get("antes", "")), EVENTS + 1)
         seq = _parse_event_number(params.get("evento", str(last)), last, translate)
         return render_template(
@@ -99,11 +100,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
             kinds=KINDS,
             filters=filters,
             faculties=ordered_faculties(follower.history.faculties, follower.history),
-            events=[_event_list_row(event, filters, follower, translate) for event in events[:EVENTS]],
+            events=[_event_list_row(event, filters, follower, reader, translate) for event in events[:EVENTS]],
             day_name=filters.day and date_in_words(filters.day, translate, weekday=True),
             older=events[EVENTS - 1].seq if len(events) > EVENTS else None,
             address=filters.url_prefix(PATH),
-            after=await _room_map_at_event(seq, follower, map_builder, translate) if seq else None,
+            after=await _room_map_at_event(seq, follower, map_builder, reader, translate) if seq else None,
             proof=verifier.worst_result(),
             is_proving=verifier.is_verifying,
             verify_command=_format_verify_command(verifier),
@@ -157,17 +158,19 @@ def _parse_event_number(text: str, last: int, translate: Translations) -> int:
     return seq
 
 
-def _describe_event(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
+def _describe_event(event: LogEvent, follower: LogFollower, reader: Reader, translate: Translations) -> DescribedEvent:
     who = actor_in_words(follower.history, event.seq, event.actor, translate)
-    return DescribedEvent(event, event_in_words(event, follower.history, translate), who)
+    return DescribedEvent(event, event_in_words(event, follower.history, translate, reader), who)
 
 
-def _event_list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations) -> EventRow:
+def _event_list_row(
+    event: LogEvent, filters: LogFilters, follower: LogFollower, reader: Reader, translate: Translations
+) -> EventRow:
     """Describe an event, or the whole import that it begins."""
     history = follower.history
     logged = filters.imports.get(event.seq) or filters.undone_imports.get(event.seq)
     if logged is None:
-        return build_event_row(event, history, filters.selection.subject, translate, REQUESTS_NAMED)
+        return build_event_row(event, history, filters.selection.subject, translate, REQUESTS_NAMED, reader)
     summary = summarize_import(history, logged)
     key = "log.imported" if event.seq in filters.imports else "log.import_undone"
     headline = translate(key, term=summary.term, result=import_result_in_words(summary, translate))
@@ -182,12 +185,12 @@ def _format_verify_command(verifier: LogVerifier) -> str | None:
 
 
 async def _room_map_at_event(
-    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, translate: Translations
+    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, reader: Reader, translate: Translations
 ) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
     described, digest, term = (
-        _describe_event(event, follower, translate),
+        _describe_event(event, follower, reader, translate),
         await follower.batch_hash_at(seq),
         _term_of_event(event, follower),
     )
@@ -197,7 +200,7 @@ async def _room_map_at_event(
     changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
 
     history = follower.history
-    steps, updates = history.steps_at(seq), list(closure_updates(history, term, seq))
+    steps, updates = list(map(reader.view_step, history.steps_at(seq))), list(closure_updates(history, term, seq))
     moves = [move for revision in revisions_at(history, seq) for move in revision.moves]
     changed_rooms.update(update.room for update in updates)
     changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)

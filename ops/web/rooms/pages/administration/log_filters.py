@@ -9,9 +9,9 @@ from itertools import islice
 from typing import Final
 from urllib.parse import urlencode
 
+from ops.config.time_zone import local_datetime
 from ops.log.event_criteria import KINDS, EventCriteria
 from ops.log.event_selection import EventSelection
-from ops.terminal.time_zone import local_datetime
 from ops.text.translations import Translations
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.history.store import RequestHistory

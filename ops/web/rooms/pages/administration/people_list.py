@@ -24,6 +24,11 @@ class ListedPerson:
     grants: list[AccessGrant] = field(default_factory=list)
     roles: str = ""
     is_configured: bool = False
+    is_staff: bool = False
+
+    @property
+    def is_lecturer(self) -> bool:
+        return not self.is_staff and not self.logged.is_blocked
 
 
 def bears_person_name(grant: AccessGrant) -> bool:
@@ -48,7 +53,7 @@ def search_people(
     faculties: Mapping[int, str],
     translate: Translations,
 ) -> list[ListedPerson]:
-    """Return the people whose name or roles have every word of `query`, sorted by name."""
+    """Return the people whose name or roles have every word of `query`: staff first, and by name."""
     directory = history.directory
     rows = {person.account: ListedPerson(person.account, person) for person in directory.list_people()}
 
@@ -63,12 +68,15 @@ def search_people(
         row_of(name)
 
     words, matches = fold_for_search(query).split(), []
+    lecturer = roles_in_words([str(REQUESTER)], faculties, translate)
     for row in rows.values():
         principals = set(assigned_roles(row.name, row.logged, configured))
         for grant in row.grants:
             principals.update(map(str, grant.principals))
         row.roles = roles_in_words(sorted(principals), faculties, translate)
-        text = fold_for_search(f"{row.name} {row.roles}")
+        # A configured user without roles is a reader. Most lecturers have no assigned role, and get it by teaching.
+        row.is_staff = bool(principals - {str(REQUESTER)}) or (row.is_configured and not principals)
+        text = fold_for_search(f"{row.name} {row.roles} {lecturer if row.is_lecturer else ''}")
         if all(word in text for word in words):
             matches.append(row)
-    return sorted(matches, key=lambda row: fold_for_search(row.name))
+    return sorted(matches, key=lambda row: (not row.is_staff, fold_for_search(row.name)))

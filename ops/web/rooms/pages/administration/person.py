@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
 from starlette.datastructures import FormData
@@ -12,17 +12,19 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from ops.cluster.grants.model import LINK, AccessGrant, NoPrimary
+from ops.services.people import plan_removal, plan_roles, plan_unbinding
+from ops.services.plans import CommandPlan, LoadedHistory
 from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, ROLE_OF_KIND
 from ops.web.actions.account_names import find_other_spellings, is_same_person
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.revocations import revoke_grants
 from ops.web.rooms.pages.administration.people_list import bears_person_name
-from ops.web.rooms.views.links import url_with_query
-from ops.web.rooms.views.own_bookings import state_key, summarize_request
-from ops.web.rooms.views.paging import select_page
 from ops.web.server import get_site_context, translations_for
 from ops.web.sessions import LOCAL_ONLY, signed_in_user
-from projections.rooms.directory.events import BindingCleared, DirectoryChange, PersonRemoved, RolesAssigned
+from ops.web.views.links import url_with_query
+from ops.web.views.own_bookings import state_key, summarize_request
+from ops.web.views.paging import select_page
+from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.store import RequestHistory
@@ -56,20 +58,22 @@ def person_page_values(request: Request, history: RequestHistory, name: str) -> 
     }
 
 
-def assign_role(request: Request, account: str, role: str, faculty_ids: Collection[str]) -> Response:
-    roles: list[str] = []
+def assign_role(
+    request: Request, account: str, role: str, faculty_ids: Collection[str], faculties: Mapping[int, str]
+) -> Response:
+    """Assign a role from a form whose faculties have been checked."""
     if role == COORDINATOR:
-        for faculty_id in map(int, faculty_ids):
-            roles += str(principals.faculty(faculty_id)), str(principals.program(faculty_id))
-    elif role != NO_ROLE:
-        roles.append(_PRINCIPAL_OF_ROLE[role])
-    if not _send(request, "assigned roles", RolesAssigned(account, tuple(roles))):
+        roles = [principals.faculty(int(faculty_id)) for faculty_id in faculty_ids]
+    else:
+        roles = [] if role == NO_ROLE else [principals.principal(_PRINCIPAL_OF_ROLE[role])]
+    if not _send(request, "assigned roles", plan_roles(signed_in_user(request).actor, account, roles, faculties)):
         raise NoPrimary
     return _redirect_to_person(request, account)
 
 
-def clear_binding(request: Request, account: str) -> Response:
-    if not _send(request, "cleared a binding", BindingCleared(account)):
+def clear_binding(request: Request, history: RequestHistory, account: str) -> Response:
+    plan = plan_unbinding(LoadedHistory(history), signed_in_user(request).actor, account)
+    if not _send(request, "cleared a binding", plan):
         raise NoPrimary
     return _redirect_to_person(request, account)
 
@@ -85,7 +89,7 @@ def remove_person(request: Request, form: FormData) -> Response:
     if account and sessions.grants.log.directory.allows_people:
         # A token that the person created while the form was open was not shown, and ends.
         kept_ids = tuple(each for each in str(form.get("mostrados", "")).split() if each not in selected_ids)
-        is_shared &= _send(request, "removed a person", PersonRemoved(account, kept_ids))
+        is_shared &= _send(request, "removed a person", plan_removal(operator.actor, account, kept_ids))
     is_shared &= revoke_grants(sessions, operator, _own_grants(sessions.grants.list_valid_grants(), name))
     return _redirect_to_person(request, name, "" if is_shared else f"&{LOCAL_ONLY}&retirada=si")
 
@@ -94,10 +98,10 @@ def _own_grants(grants: Sequence[AccessGrant], name: str) -> list[AccessGrant]:
     return [grant for grant in grants if is_same_person(grant.name, name) and bears_person_name(grant)]
 
 
-def _send(request: Request, description: str, change: DirectoryChange) -> bool:
-    action = PageAction(request, description, **change._asdict())
+def _send(request: Request, description: str, plan: CommandPlan[DirectoryChange]) -> bool:
+    action = PageAction(request, description, **plan.command._asdict())
     action.record()
-    return get_site_context(request).sessions.grants.log.send_change(change, action.person.attribution)
+    return get_site_context(request).sessions.grants.log.send_change(plan.command, action.person.attribution)
 
 
 def _redirect_to_person(request: Request, name: str, suffix: str = "") -> Response:

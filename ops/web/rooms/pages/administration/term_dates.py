@@ -1,4 +1,4 @@
-"""/periodos/fechas: set the first and last day of a term, and add or remove breaks."""
+"""/periodos/fechas: set the first and last day of a term, add or remove breaks, and choose the time zone."""
 
 from __future__ import annotations
 
@@ -13,8 +13,13 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
-from nodes.rooms.wire.schema import DatesRequest, Res
-from ops.services.term_warnings import term_warnings
+from nodes.rooms.wire.messages import DirectoryRequest
+from nodes.rooms.wire.schema import Res
+from ops.log.logged_settings import logged_settings_from_history
+from ops.services.errors import InvalidInput
+from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
+from ops.services.terms.term_warnings import term_warnings
+from ops.services.terms.time_zone import list_zone_names, plan_time_zone
 from ops.text.dates import date_range_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.refusals import translate_refusal
@@ -23,14 +28,15 @@ from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration.drafts import start_as_draft
 from ops.web.rooms.pages.administration.first_steps import first_steps
-from ops.web.rooms.views.links import BOOKING_PATH, url_with_query
-from ops.web.rooms.views.localization import blocking_request
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.links import BOOKING_PATH, url_with_query
+from ops.web.views.localization import blocking_request, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.commands import SetTermDates
+from projections.rooms.commands import ACCEPTED
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import InvalidCalendar, InvalidDates
@@ -45,7 +51,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
     """Return the routes of the page that edits a term's dates."""
 
     async def show_dates_form(
-        request: Request, error: str | None = None, form_values: FormData | None = None, blocking: int | None = None
+        request: Request,
+        error: str | None = None,
+        form_values: FormData | None = None,
+        blocking: int | None = None,
+        zone_error: str | None = None,
     ) -> Response:
         term, translate = require_term(request, map_builder), translations_for(request)
         calendar = map_builder.calendar(term)
@@ -60,12 +70,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         return render_template(
             request,
             "rooms/term_dates.html",
-            200 if error is None else 400,
+            400 if error or zone_error else 200,
             term=term,
             calendar=calendar,
             breaks=breaks,
             error=error,
             blocking=blocking,
+            zone_error=zone_error,
+            zone_names=list_zone_names(),
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
             effects=effects,
@@ -77,22 +89,42 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
     async def save_dates(request: Request) -> Response:
         term = require_term(request, map_builder)
         form, translate = await read_form(request), translations_for(request)
-        change = _dates_request_from_form(term, form)
+        if "zona" in form:
+            return await save_time_zone(request, term, form)
+        action, is_new_term = PageAction(request, "set term dates", term=term), term not in follower.history.terms
+        plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
         try:  # The servers check this too, but explain it only in English.
-            changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
+            changed_calendar(map_builder.calendar(term), dates_command(plan.command))
         except InvalidDates as error:
             return await show_dates_form(request, _describe_date_error(error, translate), form)
-        answer = await PageAction(request, "set term dates", term=term).send(sender, change)
+        answer = await action.send(sender, plan.command, plan.role)
         if answer is None:
             return await show_dates_form(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
             refusal = translate_refusal(answer.reason, translate) or translate.table("refused").get(answer.code or "")
             refusal = refusal or translate("refused.other", code=answer.code or answer.status)
             return await show_dates_form(request, refusal, form, blocking_request(answer))
+        catalog = map_builder.catalog(term)
+        if is_new_term and (failure := await start_as_draft(request, sender, follower.history, term, catalog)):
+            return failure
         if booking_url := _booking_url(request):
             return RedirectResponse(booking_url, 303)
         event = {"evento": answer.receipt.seq} if answer.receipt else {}
         return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
+
+    async def save_time_zone(request: Request, term: str, form: FormData) -> Response:
+        translate, settings = translations_for(request), logged_settings_from_history(follower.history)
+        try:
+            plan = plan_time_zone(settings, signed_in_user(request).actor, clean_text(str(form["zona"])))
+        except InvalidInput as error:
+            return await show_dates_form(request, form_values=form, zone_error=error.text(translate))
+        action = PageAction(request, "chose the time zone", zone=plan.command.zone)
+        answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
+        if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
+            problem = translate("terms.unknown") if answer is None else refusal_in_words(answer, translate)
+            return await show_dates_form(request, form_values=form, zone_error=problem)
+        query = {"periodo": term, "volver": _booking_url(request), "zona": "1"}
+        return RedirectResponse(url_with_query(PATH, query), 303)
 
     return [
         PageRoute(PATH, show_dates_form, Access.OPERATORS),
@@ -121,16 +153,15 @@ def _effects_of_date_change(history: RequestHistory, seq_text: str) -> list[Book
     return effects_of_event(history, seq) if note is not None and note.type == TermDated.__name__ else []
 
 
-def _dates_request_from_form(term: str, form: FormData) -> DatesRequest:
-    """Build the request for whichever of the page's three forms was posted."""
+def _date_change_from_form(form: FormData) -> DateChange:
+    """Read whichever of the page's three forms of dates was posted."""
     form_values = {name: clean_text(str(value)) for name, value in form.items()}
-    change = DatesRequest(str(uuid4()), term)
     if "quita" in form_values:
-        return change._replace(drops=(form_values["quita"],))
+        return DateChange(drops=(form_values["quita"],))
     if "pausa" in form_values:
         first = form_values.get("inicio", "")
-        return change._replace(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
-    return change._replace(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
+        return DateChange(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
+    return DateChange(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
 
 
 def _describe_date_error(error: InvalidDates, translate: Translations) -> str:

@@ -4,49 +4,47 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
-from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
-from nodes.imports.tables.cells import split_labels
-from nodes.rooms.wire.messages import RulesRequest
 from nodes.rooms.wire.schema import Res
-from ops.services.term_rules import format_opening_hours, parse_opening_hours
-from ops.services.term_warnings import term_warnings
+from ops.lists.tables.cells import split_labels
+from ops.services.terms.term_rules import (
+    STATUSES,
+    find_rule_errors,
+    format_opening_hours,
+    parse_opening_hours,
+    plan_rules,
+    propose_rules,
+    status_of,
+)
+from ops.services.terms.term_warnings import term_warnings
 from ops.text.translations import Translations
 from ops.web.actions.commands import CommandSender
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.pages.administration.first_steps import has_courses
 from ops.web.rooms.pages.administration.term_dates import require_term
-from ops.web.rooms.views.links import RULES_PATH, url_with_query
-from ops.web.rooms.views.localization import refusal_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
+from ops.web.views.links import RULES_PATH, url_with_query
+from ops.web.views.localization import refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.term_rules import (
     ANSWER_DAYS,
     DAYS_AHEAD,
-    EVERYONE,
     LONGEST_HOURS,
     NOTICE_HOURS,
-    OPEN_TO,
-    OPERATORS,
     PENDING_MAX,
     TermRules,
-    matches_any_name,
 )
-from projections.rooms.history.store import RequestHistory
 
 # The form's fields have the names of the fields of TermRules.
 _NUMBERS: Final = {"notice_hours": NOTICE_HOURS, "answer_days": ANSWER_DAYS, "pending_max": PENDING_MAX}
 _LIMITS: Final = {"longest_hours": LONGEST_HOURS, "days_ahead": DAYS_AHEAD}
-_PUBLICATION: Final = {"default": None, "yes": True, "no": False}
 _ROOM_LISTS: Final = ("request_rooms", "without_approval")
 
 
@@ -62,29 +60,37 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             values=values,
             errors=errors,
             has_rules=history.rules(term) is not None,
-            audiences=OPEN_TO,
+            statuses=STATUSES,
             numbers=_NUMBERS | _LIMITS,
             optional=_LIMITS,
-            publication_choices=_PUBLICATION,
-            is_published=history.is_published(term),
             warnings=list(term_warnings(history, term, translations_for(request))),
             room_lists=_ROOM_LISTS,
         )
 
     async def show_form(request: Request) -> Response:
         term = require_term(request, map_builder)
-        rules = history.rules(term) or _propose_rules(history, term)
-        return render_form(request, term, _form_values(rules, translations_for(request)), {})
+        rules = history.rules(term) or propose_rules(history)
+        values = _form_values(rules, translations_for(request))
+        values["shown_status"] = status_of(history.rules(term))
+        values["status"] = values["shown_status"] if term in history.terms else "draft"  # saving creates the term
+        return render_form(request, term, values, {})
 
     async def save_rules(request: Request) -> Response:
         term = require_term(request, map_builder)
         form, translate = await read_form(request), translations_for(request)
-        values = {name: clean_text(str(form.get(name, ""))) for name in TermRules._fields}
-        fields, errors = _parse_form(values, map_builder.catalog(term), translate)
+        values = {name: clean_text(str(form.get(name, ""))) for name in (*TermRules._fields, "status", "shown_status")}
+        if values["status"] not in STATUSES:
+            raise HTTPException(400)
+        fields, errors = _parse_form(values, translate)
+        # Someone else may have changed the status since the form was shown.
+        new_status = None if values["status"] == values["shown_status"] else values["status"]
+        action = PageAction(request, "set term rules", term=term)
+        plan = plan_rules(action.person.actor, term, fields, new_status)
+        for error in find_rule_errors(plan.command, map_builder.catalog(term)):
+            errors[error.field] = error.text(translate)
         if errors:
             return render_form(request, term, values, errors)
-        command = RulesRequest(str(uuid4()), term, **fields)
-        reply = await PageAction(request, "set term rules", term=term).send(sender, command)
+        reply = await action.send(sender, plan.command, plan.role)
         if reply is None or isinstance(reply, Res):
             problem = translate("terms.unknown") if reply is None else refusal_in_words(reply, translate)
             return render_form(request, term, values, {"form": problem})
@@ -96,33 +102,19 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
     ]
 
 
-def _propose_rules(history: RequestHistory, term: str) -> TermRules:
-    """Return the latest term's rules, or else strict ones. Nobody should take rooms before the timetable has them."""
-    latest = next(filter(None, map(history.rules, reversed(history.terms))), TermRules(lock_past=True))
-    return latest._replace(open_to=EVERYONE if has_courses(history, term) else OPERATORS)
-
-
 def _form_values(rules: TermRules, translate: Translations) -> dict[str, str]:
-    values = {name: str(getattr(rules, name)) for name in ("open_to", *_NUMBERS)}
+    values = {name: str(getattr(rules, name)) for name in _NUMBERS}
     values |= {name: ", ".join(getattr(rules, name)) for name in _ROOM_LISTS}
     values |= {name: str(getattr(rules, name) or "") for name in _LIMITS}
-    values["published"] = "default"
     values["hours"] = format_opening_hours(rules.hours, translate.table("short_days"))
     values["lock_past"] = "1" if rules.lock_past else ""
     return values
 
 
-def _parse_form(
-    values: Mapping[str, str], catalog: Catalog, translate: Translations
-) -> tuple[dict[str, Any], dict[str, str]]:
+def _parse_form(values: Mapping[str, str], translate: Translations) -> tuple[dict[str, Any], dict[str, str]]:
     """Return the fields of the rules, and a message for each invalid one."""
-    if values["open_to"] not in OPEN_TO:
-        raise HTTPException(400)
-    fields: dict[str, Any] = {"open_to": values["open_to"], "lock_past": bool(values["lock_past"])}
+    fields: dict[str, Any] = {"lock_past": bool(values["lock_past"])}
     errors = {}
-    fields["published"] = _PUBLICATION.get(values["published"])
-    if fields["published"] is False and values["open_to"] == EVERYONE:
-        errors["form"] = translate("term_rules.cannot_hide")
     try:
         fields["hours"] = parse_opening_hours(values["hours"])
     except ValueError:
@@ -136,7 +128,4 @@ def _parse_form(
             errors[name] = translate("term_rules.bad_number", least=allowed[0], most=allowed[-1])
     for name in _ROOM_LISTS:
         fields[name] = tuple(split_labels(values[name]))
-        for label in fields[name]:
-            if not any(matches_any_name(room, [label]) for room in catalog.current_rooms):
-                errors[name] = translate("term_rules.no_such_room", name=label)
     return fields, errors

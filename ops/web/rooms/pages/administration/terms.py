@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 from uuid import uuid4
@@ -14,11 +14,17 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.rooms import RoomImport, read_rooms
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest
-from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
-from ops.services.term_warnings import term_warnings
+from nodes.rooms.wire.schema import Res
+from ops.errors import OperationError
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.rooms import RoomImport, read_rooms
+from ops.services.plans import LoadedHistory
+from ops.services.terms.lifecycle import plan_closing, plan_current_term
+from ops.services.terms.opening import RoomListEffects, TermRoomList, find_source_term, plan_opening, preview_room_list
+from ops.services.terms.term_rules import status_of
+from ops.services.terms.term_warnings import term_warnings
 from ops.text.dates import date_range_in_words
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
@@ -29,26 +35,25 @@ from ops.web.actions.permissions import may_request_rooms
 from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration.drafts import start_as_draft
 from ops.web.rooms.pages.administration.import_list import import_rows_by_term
-from ops.web.rooms.pages.administration.new_term import copy_rules, find_source_term
 from ops.web.rooms.pages.uploads.file_downloads import downloadable_files
 from ops.web.rooms.pages.uploads.import_columns import ROOM_FILES, ColumnChooser
-from ops.web.rooms.views.links import RULES_PATH, day_url, url_with_query
-from ops.web.rooms.views.localization import (
-    import_error_in_words,
-    redirect_with_refusal,
-    sheet_names_from_form,
-    translate_column_mapping,
-)
+from ops.web.rooms.pages.uploads.import_values import build_column_form
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user
+from ops.web.views.links import day_url
+from ops.web.views.localization import (
+    import_error_in_words,
+    redirect_with_refusal,
+    sheet_names_from_form,
+)
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED
-from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.queries.catalog_preview import preview_catalog, requests_losing_rooms
+from projections.rooms.queries.catalog_preview import requests_losing_rooms
 from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
 
 PATH: Final = "/periodos"
@@ -68,23 +73,27 @@ class TermRow(NamedTuple):
 
 
 class CatalogUpload(NamedTuple):
-    """An uploaded room list for a term. `transaction_id` identifies the command that opens the term with it."""
+    """An uploaded room list for a term. `transaction_id` identifies the command that opens the term with it.
+
+    `is_new_term` describes the time of the upload, so that it still holds when the command is retried.
+    """
 
     term: str
     name: str
     room_import: RoomImport
     transaction_id: str
     review: FileReview
+    is_new_term: bool
 
 
 def build_routes(
     follower: LogFollower,
     map_builder: RoomMapBuilder,
     sender: CommandSender,
-    faculties: Callable[[], Mapping[int, str]],
+    config: ClusterConfig,
     store: FileStore,
 ) -> Sequence[PageRoute]:
-    """Return the routes of the term pages. `faculties` returns the current faculty names by id."""
+    """Return the routes of the term pages."""
     uploads: Uploads[CatalogUpload] = Uploads()
     chooser = ColumnChooser(ROOM_FILES)
 
@@ -107,6 +116,7 @@ def build_routes(
             date_range=partial(date_range_in_words, translate=translations_for(request)),
             usual=map_builder.default_term,
             rules_of=follower.history.rules,
+            status_of=status_of,
             choices=[row.name for row in term_rows if row.state != "closed"]
             if follower.history.directory.is_active
             else [],
@@ -128,24 +138,31 @@ def build_routes(
             return await show_again(error=translate("lists.no_file"))
         try:
             room_import = await run_in_threadpool(
-                read_rooms, file.data, columns=file.columns, sheets=file.sheets, faculties=faculties()
+                read_rooms,
+                file.data,
+                columns=file.columns,
+                sheets=file.sheets,
+                faculties=config.faculty_names(),
+                answers=file.answers,
             )
         except InvalidImportFile as invalid:
             error = f"{file.name}: {import_error_in_words(invalid, translate)}"
-            return await chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
-        upload = CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.store_for_review(file, room_import))
+            return chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
+        review = chooser.store_for_review(file, room_import)
+        upload = CatalogUpload(term, file.name, room_import, str(uuid4()), review, term not in follower.history.terms)
         row_count = len(room_import.rooms) + len(room_import.problems)
         key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
         return RedirectResponse(f"{PATH}/lista/{key}{'?sin_reglas=1' if 'sin_reglas' in form else ''}", 303)
 
-    async def preview_room_list(request: Request) -> Response:
+    async def show_room_list(request: Request) -> Response:
         upload, translate = uploads.get(request.path_params["key"]), translations_for(request)
         if upload is None:
             raise HTTPException(404, translate("lists.gone"))
         history, room_import = follower.history, upload.room_import
         old_rooms = history.terms[upload.term].catalog.current_rooms if upload.term in history.terms else ()
-        effects = None if room_import.catalog is None else preview_catalog(history, upload.term, room_import.catalog)
-        losing = () if room_import.catalog is None else requests_losing_rooms(history, upload.term, room_import.catalog)
+        effects, losing = RoomListEffects(None, ())
+        if room_import.catalog is not None:
+            effects, losing = preview_room_list(history, TermRoomList(upload.term, room_import.catalog))
         source = "" if upload.term in history.terms else find_source_term(history)
         rules, catalog = history.rules(source or upload.term), room_import.catalog
         if rules and catalog and effects:
@@ -157,11 +174,11 @@ def build_routes(
             rules_source=source if rules else "",
             unmatched_names=rules.unmatched_names(catalog) if rules and catalog else (),
             upload=upload,
-            columns=translate_column_mapping(room_import.columns, translate),
+            column_form=build_column_form(room_import.column_table.by_priority, ROOM_FILES, translate),
             buildings=_building_rows(room_import.rooms),
             effects=effects,
             seq=history.seq,
-            losing=list(map(follower.requests.lifecycle_of, losing)),
+            losing=losing,
             changes=_summarize_room_changes(old_rooms, room_import.rooms, effects.renamed if effects else {})
             if old_rooms
             else (),
@@ -176,20 +193,22 @@ def build_routes(
             raise HTTPException(404, translations_for(request)("lists.gone"))
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
         renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
-        losing = partial(
-            requests_losing_rooms, follower.history, upload.term, upload.room_import.catalog, renamed_rooms
-        )
+        rooms = TermRoomList(upload.term, upload.room_import.catalog, renamed_rooms)
+        losing = partial(requests_losing_rooms, follower.history, *rooms)
         displayed = losing(parse_displayed_seq(form, follower))
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
-        rooms = tuple(upload.room_import.catalog.current_rooms)
-        command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
-        answer = await PageAction(request, "gave a term its rooms", term=command.term).send(sender, command)
+        action = PageAction(request, "gave a term its rooms", term=upload.term)
+        plan = plan_opening(
+            action.person.actor, rooms, may_release=bool(displayed), transaction_id=upload.transaction_id
+        )
+        answer = await action.send(sender, plan.command, plan.role)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(request.url.path, answer, translations_for(request))
-        rules = None if follower.history.rules(upload.term) else follower.history.rules(str(form.get("reglas", "")))
-        if rules and not await copy_rules(request, sender, rules, upload.term, upload.room_import.catalog):
-            return RedirectResponse(url_with_query(RULES_PATH, {"periodo": upload.term}), 303)
+        if upload.is_new_term:
+            source = str(form.get("reglas", ""))
+            if failure := await start_as_draft(request, sender, follower.history, upload.term, rooms.catalog, source):
+                return failure
         return RedirectResponse(day_url(upload.term, None), 303)
 
     async def show_close_term_form(request: Request) -> Response:
@@ -212,8 +231,9 @@ def build_routes(
         url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
         if typed_name != name:
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)
-        command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
-        answer = await PageAction(request, "closed a term", term=name).send(sender, command)
+        action = PageAction(request, "closed a term", term=name)
+        plan = plan_closing(action.person.actor, name, str(form.get("id", "")))
+        answer = await action.send(sender, plan.command, plan.role)
         if answer is None or isinstance(answer, Res):
             return redirect_with_refusal(str(url), answer, translations_for(request))
         return RedirectResponse(PATH, 303)
@@ -223,8 +243,12 @@ def build_routes(
         name = str(form.get("periodo", ""))
         if name not in map_builder.terms():
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
-        command = DirectoryRequest(str(uuid4()), CurrentTermChosen(name))
-        answer = await PageAction(request, "chose the current term", term=name).send(sender, command)
+        action = PageAction(request, "chose the current term", term=name)
+        try:
+            plan = plan_current_term(LoadedHistory(follower.history), config, action.person.actor, name)
+        except OperationError as error:
+            raise HTTPException(404, str(error)) from None
+        answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
         if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
             return redirect_with_refusal(PATH, answer, translations_for(request))
         return RedirectResponse(PATH, 303)
@@ -236,7 +260,7 @@ def build_routes(
             f"{PATH}/lista", show_terms_page, Access.STAFF
         ),  # reached by a login or language switch on the upload error page
         PageRoute(f"{PATH}/lista", upload_room_list, Access.OPERATORS, methods=["POST"]),
-        PageRoute(PATH + "/lista/{key}", preview_room_list, Access.STAFF),
+        PageRoute(PATH + "/lista/{key}", show_room_list, Access.STAFF),
         PageRoute(PATH + "/lista/{key}", apply_room_list, Access.OPERATORS, methods=["POST"]),
         chooser.build_route(),
         PageRoute(f"{PATH}/cerrar", show_close_term_form, Access.STAFF),

@@ -13,7 +13,7 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.services.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult, InvalidAnswer, plan_answer
+from ops.services.bookings.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult, InvalidAnswer, plan_answer
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.actions.answers import ANSWERS_MAX, answer_requests
@@ -23,13 +23,13 @@ from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.pending_decisions import user_faculty_ids
-from ops.web.rooms.views.links import request_url, url_with_query
-from ops.web.rooms.views.own_bookings import summarize_request
-from ops.web.rooms.views.paging import select_page
-from ops.web.rooms.views.room_choice import suitable_rooms
 from ops.web.routes import Access, PageRoute
 from ops.web.server import translations_for
-from ops.web.sessions import current_user, signed_in_user
+from ops.web.sessions import signed_in_user
+from ops.web.views.links import request_url, url_with_query
+from ops.web.views.own_bookings import summarize_request
+from ops.web.views.paging import select_page
+from ops.web.views.room_choice import suitable_rooms
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_rules import DECLINED
@@ -76,10 +76,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
         room = str(form.get("destino", "")) if approve else ""
         planned = []
         for booking in bookings:
-            if (role := person.actor_for_faculty(booking.faculty_id)) is None:
-                raise HTTPException(403)
             try:
-                planned.append(plan_answer(booking, role, approve=approve, reason=reason, room=room))
+                planned.append(plan_answer(booking, person.actor, approve=approve, reason=reason, room=room))
             except InvalidAnswer as error:
                 form_url = request_url(booking.number) if len(bookings) == 1 else "/hoy"
                 return _redirect_unchanged(form_url, translate(f"approvals.invalid.{error.code}", room=room))
@@ -97,9 +95,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
 
 def pending_requests_context(request: Request, history: RequestHistory, results: ResultStore) -> dict[str, Any]:
     """Return the start page's values for the pending requests of every term, and for the user's last answers."""
-    person, params = current_user(request), request.query_params
+    person, params = signed_in_user(request), request.query_params
     pending = history.pending_requests(faculty_ids=user_faculty_ids(person) or None)
-    page = select_page(pending, params.get("pendientes", ""), PAGE_ROWS)
+    page = select_page(list(map(person.reader.view, pending)), params.get("pendientes", ""), PAGE_ROWS)
     return {
         "pending": page,
         "summarize": partial(summarize_request, translate=translations_for(request)),

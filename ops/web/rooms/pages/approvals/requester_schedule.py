@@ -13,8 +13,8 @@ from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audienc
 from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
 from ops.web.rooms.pages.schedules.public_timetable import ScheduleView
 from ops.web.rooms.pages.schedules.search import render_search_page
-from ops.web.rooms.views.links import SEARCH_PATH
 from ops.web.routes import Access, PageRoute
+from ops.web.views.links import SEARCH_PATH
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.history.store import RequestHistory
 

@@ -12,7 +12,10 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import UNKNOWN, Res
-from ops.terminal.time_zone import now, today
+from ops.config.time_zone import now, today
+from ops.services.bookings.book import plan_booking
+from ops.services.bookings.hold import plan_hold
+from ops.services.plans import LoadedHistory
 from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
 from ops.web.actions.page_action import PageAction
@@ -21,14 +24,15 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration import term_dates
 from ops.web.rooms.pages.administration.first_steps import has_courses
 from ops.web.rooms.pages.bookings import new_request
-from ops.web.rooms.views.booking_form import FIELDS, REPETITIONS, BookingForm
-from ops.web.rooms.views.booking_limits import BookingLimits
-from ops.web.rooms.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
-from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user, is_requester, signed_in_user
+from ops.web.views.booking_drafts import discard_draft, form_url, read_draft, redirect_to_form
+from ops.web.views.booking_form import FIELDS, REPETITIONS, BookingForm
+from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.date_fields import DAY_MINUTES, parse_date_or_none, parse_minutes_or_none
+from ops.web.views.faculty_order import ordered_faculties
+from ops.web.views.links import BOOKING_PATH, day_url, format_time_input, meeting_url, request_url, url_with_query
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED, NOT_FREE, Proposal
 from projections.rooms.domain.catalog import LAB, Catalog
@@ -86,6 +90,14 @@ def build_routes(
         owner = person.owner if person else ""
         return next((each for each in history.bookings_with_id(transaction_id) if owner in ("", each.owner)), None)
 
+    def note_to_repeat(request: Request) -> str:
+        """Return the note of the request that the user asks for again."""
+        reader, number = signed_in_user(request).reader, request.query_params.get("repite")
+        for booking in history.bookings_of_owner(reader.account):
+            if str(booking.number) == number:
+                return dict(reader.details_of(booking.at(0))).get("note", "")
+        return ""
+
     def ask_for_dates(request: Request, values: dict[str, str], term: str) -> Response:
         """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
         day, weekly_url = (
@@ -96,7 +108,7 @@ def build_routes(
         # Someone who chose no date is not interrupted if the term is already in use, or if they cannot set its dates.
         if day is None and (not is_operator or has_courses(history, term)):
             return RedirectResponse(weekly_url, 303)
-        booking_url = url_with_query(BOOKING_PATH, values | {"periodo": term})
+        booking_url = form_url(BOOKING_PATH, values | {"periodo": term})
         return render_template(
             request,
             "rooms/book_undated.html",
@@ -110,7 +122,10 @@ def build_routes(
 
     async def show_form(request: Request) -> Response:
         params, translate = request.query_params, translations_for(request)
-        values = _read_form_values(params)
+        values = _read_form_values({**read_draft(request), **params})
+        # This is a lecturer's only link to the timetable, so it must lead there while no term accepts requests.
+        if is_requester(request) and not params and not any(takes_requests(request, term) for term in history.terms):
+            return RedirectResponse("/aulas", 303)
         term, person = select_term(request, values), current_user(request)
         calendar, is_closed = map_builder.calendar(term), term in history.terms and history.terms[term].closed_seq
         faculties, limits = faculties_for(request), limits_for(request, term)
@@ -126,10 +141,10 @@ def build_routes(
             # The URL carries the transaction id, so submitting twice creates only one booking.
             if person and person.owner and (own := history.bookings_of_owner(person.owner)):
                 values["facultad"] = values["facultad"] or str(own[-1].faculty_id)
-            return _redirect(BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())})
-        if suggested := params.get("sugerida"):
-            start, _, end = suggested.partition("-")
-            return _redirect(BOOKING_PATH, values | {"desde": start, "hasta": end})
+            values["nota"] = values["nota"] or note_to_repeat(request)
+            return redirect_to_form(
+                request, BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())}
+            )
         availability = map_builder.availability(term)
         faculty_id = _selected_faculty(values, list(faculties), availability.catalog)
         booking = BookingForm(values, faculty_id, availability, limits, translate)
@@ -161,44 +176,52 @@ def build_routes(
         )
 
     async def submit_booking(request: Request) -> Response:
-        values = _read_form_values(await read_form(request))
+        form = await read_form(request)
+        values = _read_form_values(form)
+        if suggested := str(form.get("sugerida", "")):
+            values["desde"], _, values["hasta"] = suggested.partition("-")
+        if suggested or "actualizar" in form:
+            return redirect_to_form(request, BOOKING_PATH, values)
         person, translate = signed_in_user(request), translations_for(request)
         if values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
         faculty_id, term = int(values["facultad"]), select_term(request, values)
         if map_builder.calendar(term) is None or not values["id"]:
-            return _redirect(BOOKING_PATH, values)
+            return redirect_to_form(request, BOOKING_PATH, values)
         booking = BookingForm(values, faculty_id, map_builder.availability(term), limits_for(request, term), translate)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
         is_retry = booking.room is not None and earlier_submission(request, values["id"]) is not None
         if booking.errors.keys() - (_SHOWN_WITH_ROOMS if is_retry else set()):
             # On a phone, the rooms and their problem are below the other fields.
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
-            return RedirectResponse(url_with_query(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
+            return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"}, fragment)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
+        arguments = LoadedHistory(history), config, person.actor, booking.to_booking(term)
         if person.is_requester:
-            response = await action.hold_or_answer(sender, booking.room_request(config, term))
+            response = await action.hold_or_answer(sender, plan_hold(*arguments).command)
         else:
-            response = await action.book(sender, faculty_id, booking.request(term))
+            response = await action.book(sender, faculty_id, plan_booking(*arguments).command)
         if response is None or (isinstance(response, Res) and response.status == UNKNOWN):
-            return _redirect(WAITING, values)
+            return redirect_to_form(request, WAITING, values)
         if isinstance(response, Res) and response.status != ACCEPTED:
             refusal = {"rechazo": response.code or "other", "detalle": translate_refusal(response.reason, translate)}
             if response.code == NOT_FREE:
                 refusal = {"rechazo": "JUST_TAKEN"}
-            return _redirect(BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
+            return redirect_to_form(request, BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
         number = await wait_for_request_number(follower, faculty_id, values["id"], held=isinstance(response, Proposal))
         if number is None:
-            return _redirect(WAITING, values)
+            return redirect_to_form(request, WAITING, values)
         if person.is_requester:
-            return RedirectResponse(f"{request_url(number)}?enviada=1", 303)
-        day, start, _ = booking.meetings[0]
-        return RedirectResponse(f"{meeting_url(number, day, start)}&reservada=1", 303)
+            redirect = RedirectResponse(f"{request_url(number)}?enviada=1", 303)
+        else:
+            day, start, _ = booking.meetings[0]
+            redirect = RedirectResponse(f"{meeting_url(number, day, start)}&reservada=1", 303)
+        discard_draft(request, redirect)
+        return redirect
 
     async def show_waiting_page(request: Request) -> Response:
-        return render_template(
-            request, "rooms/waiting.html", values=_read_form_values(request.query_params), action=BOOKING_PATH
-        )
+        values = _read_form_values({**read_draft(request), **request.query_params})
+        return render_template(request, "rooms/waiting.html", values=values, action=BOOKING_PATH)
 
     return [
         PageRoute(BOOKING_PATH, show_form, Access.SIGNED_IN),
@@ -215,10 +238,6 @@ def _selected_faculty(values: Mapping[str, str], faculty_ids: Sequence[int], cat
     """Return the faculty that the form names, or else the first that may book the chosen room."""
     room = catalog.bits[catalog.ids.index(values["aula"])] if values["aula"] in catalog.ids else 0
     return min(faculty_ids, key=lambda key: (str(key) != values["facultad"], bool(room & ~catalog.rooms_open_to(key))))
-
-
-def _redirect(path: str, values: dict[str, str]) -> Response:
-    return RedirectResponse(url_with_query(path, values), 303)
 
 
 def _fill_default_times(values: dict[str, str], calendar: TermCalendar, limits: BookingLimits) -> dict[str, str]:

@@ -11,9 +11,13 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text
-from nodes.imports.tables.cells import split_labels
 from nodes.rooms.wire.schema import Res
-from ops.services.correction_scope import InvalidCorrection
+from ops.lists.tables.cells import split_labels
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.change import BookingChange, plan_change
+from ops.services.bookings.fields import BookingFields
+from ops.services.errors import InvalidInput, input_error_in_words
+from ops.services.plans import LoadedHistory
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.refusals import held_room_in_words
@@ -22,36 +26,34 @@ from ops.web.actions.commands import may_amend_request, parse_displayed_seq
 from ops.web.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.date_fields import InvalidField
-from ops.web.rooms.views.default_scope import scope_from_form, scope_template_context
-from ops.web.rooms.views.links import MEETING_PATH, request_url, url_with_query
-from ops.web.rooms.views.localization import blocking_request, refusal_in_words
-from ops.web.rooms.views.selected_meeting import (
+from ops.web.rooms.pages.bookings.instructors import ACCOUNTS, parse_accounts_field
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.date_fields import InvalidField
+from ops.web.views.default_scope import days_from_form, scope_template_context
+from ops.web.views.links import MEETING_PATH, request_url, url_with_query
+from ops.web.views.localization import blocking_request, refusal_in_words
+from ops.web.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
     SelectedMeeting,
     booking_editor_for,
-    require_lifecycle_from_url,
+    require_booking_from_url,
     selected_meeting,
 )
-from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
 from ops.web.views.time_input import parse_times_input
 from projections.rooms.commands import NOT_FREE, CorrectPlacements
 from projections.rooms.decisions.blocking_requests import HeldRoom
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
-from projections.rooms.domain.limits import ACCOUNTS_MAX
 from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.domain.requirements import display_name, section_name
 from projections.rooms.queries.effects import booking_of
 
 NAME, TITLE, ENROLLMENT, FEATURES, TIMES = "nombre", "titulo", "inscritos", "necesita", "cuando"
-ACCOUNTS: Final = "cuentas"
 _USUAL_DETAILS: Final = {TITLE: "title", "docente": "instructor", "contacto": "contact"}
 _VALUE_CHARS_MAX: Final = 10_000
 
@@ -63,13 +65,13 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
     async def edit_booking(request: Request) -> Response:
         is_posted, translate = request.method == "POST", translations_for(request)
         form = await read_form(request) if is_posted else FormData([*request.query_params.multi_items()])
-        lifecycle = require_lifecycle_from_url(request, follower)
-        if not may_amend_request(current_user(request), lifecycle):
+        booking = require_booking_from_url(request, follower)
+        if not may_amend_request(current_user(request), booking):
             raise HTTPException(403)
-        editor, url, seq = booking_editor_for(request, follower, lifecycle), request_url(lifecycle.number), history.seq
-        booking, current = editor.booking, _form_values(editor.booking, translate)
-        shown_seq = max(parse_displayed_seq(form, follower), lifecycle.number)
-        shown = _form_values(booking_of(history, lifecycle.number, shown_seq), translate)
+        editor, url, seq = booking_editor_for(request, follower, booking), request_url(booking.number), history.seq
+        state, current = editor.booking, _form_values(editor.booking, translate)
+        shown_seq = max(parse_displayed_seq(form, follower), booking.number)
+        shown = _form_values(booking_of(history, booking.number, shown_seq), translate)
         edited = _edited_values(form, shown, current)
         # The booking form has one field for both. Until the upgrade is finished, only the title can change.
         is_named_by_title = history.directory.is_active and current[NAME] == current[TITLE]
@@ -79,9 +81,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 request,
                 "rooms/edit_booking.html",
                 400 if errors or problem else 200,
-                lifecycle=lifecycle,
+                booking=booking,
                 values=current | edited,
-                details=_detail_fields(booking),
+                details=_detail_fields(state),
                 is_named_by_title=is_named_by_title,
                 has_accounts=history.directory.format_level >= POSITIONS_LEVEL,
                 errors=errors,
@@ -89,9 +91,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 blocking=blocking,
                 seq=seq,
                 # Times from an offer's link are shown in the text field, with their error.
-                times_url="" if TIMES in edited else _time_form_url(selected_meeting(request, follower, lifecycle)),
-                is_for_dates=booking.calendar is not None and not is_weekly(booking.requirements.times),
-                **scope_template_context(form, booking.calendar, translate, booking.requirements),
+                times_url="" if TIMES in edited else _time_form_url(selected_meeting(request, follower, booking)),
+                is_for_dates=state.calendar is not None and not is_weekly(state.requirements.times),
+                **scope_template_context(form, state.calendar, translate, state.requirements),
             )
 
         if not edited:
@@ -100,26 +102,29 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
             return render_form({name: translate("amend.outdated", value=current[name]) for name in outdated})
         new_name = {NAME: edited[TITLE]} if is_named_by_title and edited.get(TITLE) else {}
         try:
-            values, scope = _parse_amendment_values(booking, new_name | edited, translate), scope_from_form(form)
-            if values.get("hours") == booking.requirements.hours:
-                if _is_single_date(booking):  # the form showed the date, so weekly hours ask for a repetition
+            values = _parse_amendment_values(state, new_name | edited, translate)
+            if values.get("hours") == state.requirements.hours:
+                if _is_single_date(state):  # the form showed the date, so weekly hours ask for a repetition
                     raise editor.error("single_date")
                 del values["hours"]
             if not values:
                 return RedirectResponse(url, 303)
-            command = editor.build_amendment(scope, **values)
+            change = BookingChange(fields=BookingFields(**values), days=days_from_form(form))
+
+            def plan() -> CorrectPlacements:
+                return plan_change(
+                    LoadedHistory(history), signed_in_user(request).actor, editor.key, change, Attempt()
+                ).command
+
+            command = plan()
             editor.requirements_after(command)  # unlike the servers' refusals, the editor's are translated
         except InvalidField as error:
             return render_form({error.name: error.message})
-        except InvalidCorrection as error:
-            return render_form({}, error.text(translate))
+        except InvalidInput as error:
+            return render_form({}, input_error_in_words(error, translate))
         reason = "times" if TIMES in edited else "enrollment" if ENROLLMENT in edited else "details"
-        origin = CorrectionOrigin(AMEND, " / ".join(lifecycle.names), f"{url}/cambiar", url, url)
-
-        def replan() -> CorrectPlacements:
-            return booking_editor_for(request, follower, lifecycle).build_amendment(scope, **values)
-
-        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")), replan)
+        origin = CorrectionOrigin(AMEND, booking.full_name, f"{url}/cambiar", url, url)
+        result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")), plan)
         if not isinstance(result, Res):
             return result
         if result.code == NOT_FREE and TIMES in edited:
@@ -184,7 +189,7 @@ def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[st
 def _parse_amendment_values(
     booking: BookingState, edited: Mapping[str, str], translate: Translations
 ) -> dict[str, Any]:
-    """Parse the edited fields to arguments of `BookingEditor.build_amendment`. Raises InvalidField."""
+    """Parse the edited fields to arguments of `BookingFields`. Raises InvalidField."""
     values: dict[str, Any] = {}
     detail_fields = _detail_fields(booking)
     for field in (*detail_fields, NAME):
@@ -199,11 +204,7 @@ def _parse_amendment_values(
             raise InvalidField(ENROLLMENT, translate("amend.bad_enrollment", most=SEATS_MAX))
         values["seats"] = int(enrollment)
     if ACCOUNTS in edited:
-        try:
-            values["accounts"] = parse_accounts(edited[ACCOUNTS])
-        except InvalidAccounts as error:
-            key = "amend.bad_account" if error.value else "amend.too_many_accounts"
-            raise InvalidField(ACCOUNTS, translate(key, value=error.value, most=ACCOUNTS_MAX)) from None
+        values["accounts"] = parse_accounts_field(edited[ACCOUNTS], translate)
     if FEATURES in edited:
         values["needs"] = tuple(split_labels(edited[FEATURES]))
     times = parse_times_input(edited.get(TIMES, ""), booking.calendar, translate)

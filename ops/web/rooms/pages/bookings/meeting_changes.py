@@ -12,8 +12,8 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms.wire.schema import Res
-from ops.services.booking_editor import BookingEditor, SelectedMeetings
-from ops.services.correction_scope import InvalidCorrection
+from ops.services.bookings.booking_editor import BookingEditor, SelectedMeetings
+from ops.services.bookings.correction_scope import InvalidCorrection
 from ops.text.dates import meeting_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.translations import Translations
@@ -26,21 +26,21 @@ from ops.web.actions.unconfirmed_corrections import (
     CorrectionPreviews,
 )
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.date_fields import InvalidField, parse_date_in_term, parse_time_range
-from ops.web.rooms.views.links import MEETING_PATH, format_time_input, meeting_url, request_url
-from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.room_choice import suitable_rooms
-from ops.web.rooms.views.selected_meeting import (
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, translations_for
+from ops.web.views.date_fields import InvalidField, parse_date_in_term, parse_time_range
+from ops.web.views.links import MEETING_PATH, format_time_input, meeting_url, request_url
+from ops.web.views.localization import redirect_with_refusal
+from ops.web.views.room_choice import suitable_rooms
+from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
     SelectedMeeting,
     booking_editor_for,
-    require_lifecycle_from_url,
+    require_booking_from_url,
     selected_meeting,
 )
-from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
-from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.meeting_times import DAYS
@@ -79,9 +79,9 @@ def build_routes(
     """Return the routes that prepare a change. They change nothing: the preview's page confirms it."""
 
     def require_changeable_meeting(request: Request, *, restores: bool = False) -> SelectedMeeting:
-        lifecycle = require_lifecycle_from_url(request, follower)
-        selected = selected_meeting(request, follower, lifecycle)
-        is_open = lifecycle.result == CONFIRMED or (restores and lifecycle.is_restorable)
+        booking = require_booking_from_url(request, follower)
+        selected = selected_meeting(request, follower, booking)
+        is_open = booking.reported_state == CONFIRMED or (restores and booking.is_restorable)
         if selected is None or not (is_open and selected.editor.base_command.actor):
             raise HTTPException(403)
         return selected
@@ -89,7 +89,7 @@ def build_routes(
     def build_step_route(name: str, step: Step) -> PageRoute:
         async def handle_step(request: Request) -> Response:
             selected, params = require_changeable_meeting(request), request.query_params
-            if name != "mover" and not selected.lifecycle.hours:
+            if name != "mover" and not selected.booking.hours:
                 return RedirectResponse(selected.url, 303)
             editor, includes_later = selected.editor, params.get(SCOPE_FIELD) == LATER
             try:
@@ -122,7 +122,7 @@ def build_routes(
         origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
 
         def plan() -> CorrectPlacements:
-            command = edit(booking_editor_for(request, follower, selected.lifecycle))
+            command = edit(booking_editor_for(request, follower, selected.booking))
             return command._replace(reason=translate(f"preview.reasons.{kind}"))
 
         result = await previews.preview(origin, plan(), plan)
@@ -135,7 +135,7 @@ def build_routes(
 
     async def preview_cancellation(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
         if request.query_params.get(SCOPE_FIELD) == WHOLE_BOOKING:
-            return RedirectResponse(f"{request_url(selected.lifecycle.number)}/liberar", 303)
+            return RedirectResponse(f"{request_url(selected.booking.number)}/liberar", 303)
         return await redirect_to_preview(
             request, selected, CANCEL_MEETING, lambda editor: meetings.select_in(editor).cancel()
         )
@@ -151,12 +151,12 @@ def build_routes(
 
     async def move_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
         if destination := request.query_params.get("destino"):
-            result_url = meeting_url(selected.lifecycle.number, selected.day, selected.start, destination)
+            result_url = meeting_url(selected.booking.number, selected.day, selected.start, destination)
             return await redirect_to_preview(
                 request, selected, MOVE_MEETING, lambda editor: meetings.select_in(editor).move(destination), result_url
             )
         times = meetings.times_in_same_room
-        choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, times)
+        choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, times)
         choices = FreeRoomChoices(*([room for room in rooms if room.id != selected.room_id] for rooms in choices))
         count = len(selected.editor.booking.dated_times(times).occurrences())
         context = _template_context(request, selected, meetings)
@@ -197,7 +197,7 @@ def build_routes(
         added_times, destination = editor.added_times(command), ""
         # The servers choose the rooms of a booking that needs several at once, or that no single room can take.
         if len(times_by_overlap_count(placement.times for placement in editor.booking.placements)) <= 1:
-            choices = _free_rooms(map_builder.availability(selected.lifecycle.term), selected, meetings, added_times)
+            choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, added_times)
             free_ids = {room.id for room in (*choices.suitable, *choices.unsuitable)}
             if free_ids and selected.room_id not in free_ids:
                 if params.get("destino") not in free_ids:
@@ -209,7 +209,7 @@ def build_routes(
             return editor.with_destination_room(command, destination) if destination else command
 
         first = next(iter(meetings.calendar.occurrences(added_times)), new_meeting)
-        result_url = meeting_url(selected.lifecycle.number, first.day, first.start)
+        result_url = meeting_url(selected.booking.number, first.day, first.start)
         return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, reschedule, result_url)
 
     steps = (

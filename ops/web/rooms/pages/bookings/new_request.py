@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from hashlib import sha256
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -14,13 +15,17 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.tables.cells import split_labels
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
-from ops.services.imports.term_for_import import inherit_denied_row_origin
-from ops.services.new_requests import apply_date_range
-from ops.services.server_requests import build_hold_request
-from ops.services.submit import were_hours_ignored
+from nodes.rooms.wire.schema import UNKNOWN, Res
+from ops.lists.tables.cells import split_labels
+from ops.services.bookings.book import NewBooking, plan_booking
+from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.hold import plan_hold
+from ops.services.bookings.new_requests import apply_date_range
+from ops.services.bookings.submit import were_hours_ignored
+from ops.services.days import DayRange
+from ops.services.imports.term_for_import import RoomRequest, inherit_denied_row_origin
+from ops.services.plans import LoadedHistory
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import translate_refusal
@@ -31,11 +36,11 @@ from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings import requests
-from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.room_choice import suitable_rooms
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.faculty_order import ordered_faculties
+from ops.web.views.room_choice import suitable_rooms
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, free_rooms_headline
 from ops.web.views.time_input import TimeInput, parse_times_input
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
@@ -87,9 +92,14 @@ def build_routes(
             return time_input._replace(problem=translate_refusal(str(error), translate))
         return time_input
 
-    def request_from_form(values: Mapping[str, str], time_input: TimeInput, term: str | None) -> ProgramRequest:
-        """Return the form's request. If it repeats a denied row of a list, it stays that row's request."""
-        request = _build_request(values, time_input, term, map_builder.calendar(selected_term(values)))
+    def booking_from_form(values: Mapping[str, str], translate: Translations) -> NewBooking | None:
+        """Return None if the form has errors, or if the user has yet to see how its times were understood."""
+        time_input = parse_time_input(values, translate)
+        is_confirmed = not time_input.problem and _format_parsed_times(time_input) == values["entendido"]
+        return _parse_booking(values, time_input) if is_confirmed and not any(_validate_form(values).values()) else None
+
+    def keep_origin(values: Mapping[str, str], request: RoomRequest) -> RoomRequest:
+        """If the form repeats a denied row of a list, its request stays that row's."""
         if not values["repite"] or not _is_valid_count(values["repite"], follower.history.seq):
             return request
         return inherit_denied_row_origin(follower.history, int(values["repite"]), int(values["facultad"]), request)
@@ -134,20 +144,15 @@ def build_routes(
             and any(person and person.may_act_as(principals.faculty(faculty_id)) for faculty_id in faculties),
             refusal=refusals.get(params.get("rechazo", ""), refusals["other"]) if "rechazo" in params else None,
             labels=_room_labels(room_map),
-            sent=next(iter(follower.requests.find_by_id(values["id"])), None),
+            sent=next(iter(follower.history.bookings_with_id(values["id"])), None),
         )
 
     async def submit_request(request: Request) -> Response:
         values = _read_form_values(await read_form(request))
-        time_input = parse_time_input(values, translations_for(request))
-        if (
-            any(_validate_form(values).values())
-            or time_input.problem
-            or _format_parsed_times(time_input) != values["entendido"]
-        ):
+        if (booking := booking_from_form(values, translations_for(request))) is None:
             return _redirect(PATH, values | {"revisar": "1"})
-        faculty_id = _parse_faculty_id(values)
-        program_request = request_from_form(values, time_input, values["periodo"] or None)
+        plan = plan_booking(LoadedHistory(follower.history), config, signed_in_user(request).actor, booking)
+        faculty_id, program_request = booking.faculty, keep_origin(values, plan.command)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         response = await action.book(command_sender, faculty_id, program_request)
         if response is None or response.status == UNKNOWN:
@@ -166,26 +171,13 @@ def build_routes(
         return RedirectResponse(f"{requests.PATH}/{number}{query}", 303)
 
     async def hold_for_review(request: Request) -> Response:
-        """Hold rooms for a few minutes and show them, so that the user can accept or reject them.
-
-        This requires the faculty's key, and a program that has sent a request before and therefore has an id.
-        """
+        """Hold rooms for a few minutes and show them, so that the user can accept or reject them."""
         values = _read_form_values(await read_form(request))
-        time_input = parse_time_input(values, translations_for(request))
-        if (
-            any(_validate_form(values).values())
-            or time_input.problem
-            or _format_parsed_times(time_input) != values["entendido"]
-        ):
+        if (booking := booking_from_form(values, translations_for(request))) is None:
             return _redirect(PATH, values | {"revisar": "1"})
-        faculty_id, term = _parse_faculty_id(values), values["periodo"] or map_builder.default_term
-        program_request = request_from_form(values, time_input, term)
-        program_id = follower.history.find_program_id(faculty_id, program_request.program)
-        if not signed_in_user(request).may_act_as(principals.faculty(faculty_id)):
-            raise HTTPException(403)
-        if program_id is None:
-            return _redirect(PATH, values | {"rechazo": "NEW_PROGRAM"})
-        reserve = build_hold_request(config, faculty_id, program_id, program_request)
+        faculty_id, booking.term = booking.faculty, booking.term or map_builder.default_term
+        plan = plan_hold(LoadedHistory(follower.history), config, signed_in_user(request).actor, booking)
+        reserve = keep_origin(values, plan.command)
         action = PageAction(request, "had rooms held", faculty=faculty_id, transaction=values["id"])
         answer = await action.hold_or_answer(command_sender, reserve)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
@@ -295,41 +287,44 @@ def _parse_weeks_field(values: Mapping[str, str]) -> Weeks | None:
         return None
 
 
-def _build_request(
-    values: Mapping[str, str], time_input: TimeInput, term: str | None, calendar: TermCalendar | None
-) -> ProgramRequest:
-    requirements = _requested_times(values, time_input, calendar)._replace(
+def _parse_booking(values: Mapping[str, str], time_input: TimeInput) -> NewBooking:
+    times, days = _parse_times(values, time_input)
+    fields = replace(
+        times,
         seats=int(values["puestos"] or 0),
         needs=tuple(split_labels(values["necesita"])),
         wishes=tuple(split_labels(values["prefiere"])),
-        group=clean_text(values["grupo"]),
+        group=clean_text(values["grupo"]) or None,
         also=_parse_cross_listed_names(values),
         details=_parse_details_field(values),
     )
-    return ProgramRequest(
-        clean_text(values["programa"]),
-        int(values["salones"] or 0),
-        int(values["laboratorios"] or 0),
-        term,
-        transaction_id=values["id"],
+    return NewBooking(
+        id=values["id"],
+        faculty=_parse_faculty_id(values),
+        program=clean_text(values["programa"]),
+        term=values["periodo"] or None,
+        classrooms=int(values["salones"] or 0),
+        labs=int(values["laboratorios"] or 0),
         partial=bool(values["menos"]),
-        fit=requirements,
+        fields=fields,
+        days=days,
     )
 
 
-def _requested_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Requirements:
-    """Return the requirements for the form's times and days. Raises InvalidDates."""
+def _parse_times(values: Mapping[str, str], time_input: TimeInput) -> tuple[BookingFields, DayRange]:
+    """Return the form's times and days. Raises InvalidDates."""
     if time_input.dates or not time_input.hours:
-        return apply_date_range(Requirements(dates=time_input.dates), calendar)
+        return BookingFields(dates=time_input.dates), DayRange()
     first, last = (parse_date(values[name]) if values[name] else None for name in ("desde", "hasta"))
-    return apply_date_range(
-        Requirements(hours=time_input.hours, weeks=_parse_weeks_field(values) or 0), calendar, first, last
-    )
+    return BookingFields(hours=time_input.hours, weeks=_parse_weeks_field(values)), DayRange(first, last)
 
 
 def _booked_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Hours:
     """Return the meetings that the primary would book. Raises InvalidDates."""
-    return resolve_dates(_requested_times(values, time_input, calendar), calendar).times
+    times, days = _parse_times(values, time_input)
+    return resolve_dates(
+        apply_date_range(Requirements(**times.values), calendar, days.first, days.last), calendar
+    ).times
 
 
 def _parse_cross_listed_names(values: Mapping[str, str]) -> tuple[str, ...]:

@@ -12,10 +12,13 @@ from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.services.booking_editor import build_release_command
-from ops.services.correction_scope import CorrectionScope
+from ops.config.time_zone import current_moment, today
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.correction_scope import CorrectionScope
+from ops.services.bookings.hold import plan_hold_answer
+from ops.services.bookings.release import BookingRelease, plan_release
+from ops.services.plans import LoadedHistory
 from ops.services.server_requests import command_to_request
-from ops.terminal.time_zone import current_moment
 from ops.text.dates import requested_times_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations
@@ -25,17 +28,17 @@ from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
-from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
-from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
-from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
+from ops.web.sessions import signed_in_user
+from ops.web.views.default_scope import WHOLE_TERM_FIELD, days_from_form, scope_from_form, scope_template_context
+from ops.web.views.localization import redirect_with_refusal
+from ops.web.views.selected_meeting import require_booking_from_url
+from projections.rooms.commands import RELEASED
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import with_altered_past
 from projections.rooms.history.store import CONFIRMED
-from projections.rooms.queries.effects import booking_of
+from projections.rooms.queries.request_schedules import room_ids_of
 
 
 def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
@@ -43,69 +46,69 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     selections: Uploads[Collection[str]] = Uploads()
 
     async def show_release_form(request: Request) -> Response:
-        lifecycle, fields = require_lifecycle_from_url(request, follower), request.query_params
-        if lifecycle.result != CONFIRMED:
-            return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
+        booking, fields = require_booking_from_url(request, follower), request.query_params
+        if booking.reported_state != CONFIRMED:
+            return RedirectResponse(f"{PATH}/{booking.number}", 303)
+        room_ids = room_ids_of(booking, today())
         selected_rooms = (
-            selections.get(fields["elegidas"]) or ()
-            if "elegidas" in fields
-            else fields.getlist("aula") or lifecycle.rooms
+            selections.get(fields["elegidas"]) or () if "elegidas" in fields else fields.getlist("aula") or room_ids
         )
-        booking, translate = booking_of(follower.history, lifecycle.number), translations_for(request)
+        state, translate = booking.to_state(), translations_for(request)
         return render_template(
             request,
             "rooms/release.html",
-            story=lifecycle,
-            chosen=[room for room in lifecycle.rooms if room in selected_rooms],
+            booking=booking,
+            room_ids=room_ids,
+            chosen=[room for room in room_ids if room in selected_rooms],
             id=fields.get("id") or str(uuid4()),
             seq=fields.get("visto") or follower.history.seq,
             wrong=fields.get("mal"),
             typed=fields.get("motivo", ""),
-            when=requested_times_in_words(booking.requirements.times, booking.calendar, translate),
-            effects=_describe_removed_meetings(booking, scope_from_form(fields), translate),
-            **scope_template_context(fields, booking.calendar, translate, booking.requirements),
+            when=requested_times_in_words(state.requirements.times, state.calendar, translate),
+            effects=_describe_removed_meetings(state, scope_from_form(fields), translate),
+            **scope_template_context(fields, state.calendar, translate, state.requirements),
         )
 
     async def release_rooms(request: Request) -> Response:
         form = await read_form(request)
-        lifecycle, person = require_lifecycle_from_url(request, follower), current_user(request)
-        principal = principal_for_release(person, lifecycle)
+        booking, person = require_booking_from_url(request, follower), signed_in_user(request)
         reason, selected_rooms = (
             clean_text(str(form.get("motivo", ""))),
             {str(room) for room in form.getlist("aula")},
         )
-        if principal is None:
+        if principal_for_release(person, booking) is None:
             raise HTTPException(403)
         fields = {"motivo": reason[:500]} | ({"elegidas": selections.store(selected_rooms)} if selected_rooms else {})
         fields |= {WHOLE_TERM_FIELD: "1"} if form.get(WHOLE_TERM_FIELD) else {}
         url = f"{request.url.path}?{urlencode(fields)}"
         if find_name_error(reason):
             return RedirectResponse(f"{url}&mal=motivo", 303)
-        if not selected_rooms and len(lifecycle.rooms) > 1:
+        room_ids = room_ids_of(booking, today())
+        if not selected_rooms and len(room_ids) > 1:
             return RedirectResponse(f"{url}&mal=aula", 303)
-        action = PageAction(request, "released rooms", transaction=lifecycle.transaction_id, reason=reason)
+        action = PageAction(request, "released rooms", transaction=booking.transaction_id, reason=reason)
         # The servers refuse a room that the request has left since.
-        rooms = sorted(selected_rooms) if selected_rooms != set(lifecycle.rooms) else []
-        base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
-        base = base._replace(read_seq=parse_displayed_seq(form, follower))
-        key = lifecycle.faculty_id, lifecycle.transaction_id
-        command = build_release_command(
-            base, key, booking_of(follower.history, lifecycle.number), scope_from_form(form), rooms
+        rooms = tuple(sorted(selected_rooms)) if selected_rooms != set(room_ids) else ()
+        attempt = Attempt(
+            reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
         )
-        retry_url = f"{url}&id={quote(base.transaction_id)}&visto={base.read_seq}"
-        answer = await action.send(sender, command_to_request(command), principal)
+        release = BookingRelease(days=days_from_form(form), rooms=rooms)
+        plan = plan_release(LoadedHistory(follower.history), person.actor, booking.key, release, attempt)
+        retry_url = f"{url}&id={quote(attempt.id)}&visto={attempt.read_seq}"
+        answer = await action.send(sender, command_to_request(plan.command), plan.role)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
-            return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
+            return RedirectResponse(f"{PATH}/{booking.number}", 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         return redirect_with_refusal(url if answer else retry_url, answer, translations_for(request))
 
     async def answer_proposal(request: Request) -> Response:
         """Accept or reject a proposal, then redirect to the request's page, which also shows any earlier answer."""
-        lifecycle = require_lifecycle_from_url(request, follower)
+        booking = require_booking_from_url(request, follower)
         accept = (await read_form(request)).get("respuesta") == "si"
-        action = PageAction(request, "answered a proposal", transaction=lifecycle.transaction_id, accept=accept)
-        await action.hold_or_answer(sender, Answer(lifecycle.transaction_id, lifecycle.faculty_id, accept))
-        return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
+        action = PageAction(request, "answered a proposal", transaction=booking.transaction_id, accept=accept)
+        plan = plan_hold_answer(action.person.actor, *booking.key, accept=accept)
+        await action.hold_or_answer(sender, plan.command)
+        return RedirectResponse(f"{PATH}/{booking.number}", 303)
 
     path = PATH + "/{number:int}/liberar"
     return [

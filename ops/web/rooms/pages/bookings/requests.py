@@ -11,7 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.rooms import principals
-from ops.terminal.time_zone import today
+from ops.config.time_zone import today
 from ops.text.dates import meetings_in_words
 from ops.text.placements import append_date_limits, placements_in_words
 from ops.text.requests import room_counts_in_words
@@ -19,14 +19,15 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_map import RoomMapBuilder
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, HELD, RESULTS, RequestHistory
-from projections.rooms.queries.request_schedules import schedule_of
-from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.request_schedules import room_ids_of, schedule_of
+from projections.rooms.queries.requests import search_bookings
 
 PATH: Final = "/solicitudes"
 SHOWN: Final = 25
@@ -36,7 +37,7 @@ SHOWN: Final = 25
 class RequestListRow(NamedTuple):
     """A row in the list of requests, with the current rooms. `problem` names the dates without a room."""
 
-    lifecycle: RequestLifecycle
+    booking: Booking
     requested_rooms: str
     result: str
     when: str
@@ -47,7 +48,7 @@ class RequestListRow(NamedTuple):
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the route of the list."""
-    requests, history = follower.requests, follower.history
+    history = follower.history
 
     async def show_request_list(request: Request) -> Response:
         params, translate, person = request.query_params, translations_for(request), current_user(request)
@@ -55,40 +56,39 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         before = params.get("antes", "")
         faculties = ordered_faculties(history.faculties, history)
         search = partial(
-            requests.search,
+            search_bookings,
+            history,
             text=filters["programa"],
-            today=today(),
             term=filters["periodo"] or None,
             limit=SHOWN + 1,
+            reader=signed_in_user(request).reader,
             faculty_ids=[int(filters["facultad"])] if filters["facultad"] in map(str, faculties) else None,
         )
         results = [filters["resultado"]] if filters["resultado"] in RESULTS else None
-        lifecycles = search(results=results, before=int(before) if _is_number(before) else None)
+        bookings = search(results=results, before=int(before) if _is_number(before) else None)
         own_faculty_ids = {
             faculty_id
             for faculty_id in faculties
             if person is not None and person.may_act_as(principals.faculty(faculty_id))
         }
         held_requests = [] if before or results else search(results=[HELD])
-        unanswered = [lifecycle for lifecycle in held_requests if lifecycle.faculty_id in own_faculty_ids]
-        unanswered_numbers = {lifecycle.number for lifecycle in unanswered}
+        unanswered = [booking for booking in held_requests if booking.faculty_id in own_faculty_ids]
+        unanswered_numbers = {booking.number for booking in unanswered}
         visible = [
             *unanswered,
-            *(lifecycle for lifecycle in lifecycles[:SHOWN] if lifecycle.number not in unanswered_numbers),
+            *(booking for booking in bookings[:SHOWN] if booking.number not in unanswered_numbers),
         ]
         return render_template(
             request,
             "rooms/requests.html",
-            rows=[request_list_row(history, lifecycle, translate) for lifecycle in visible],
+            rows=[request_list_row(history, booking, translate) for booking in visible],
             filters=filters,
             faculties=faculties,
             terms=map_builder.terms(),
             results=RESULTS,
             is_filtered=any(filters.values()),
-            changeable={
-                lifecycle.number for lifecycle in visible if may_amend_request(current_user(request), lifecycle)
-            },
-            older=lifecycles[SHOWN - 1].number if len(lifecycles) > SHOWN else None,
+            changeable={booking.number for booking in visible if may_amend_request(current_user(request), booking)},
+            older=bookings[SHOWN - 1].number if len(bookings) > SHOWN else None,
             address=f"{PATH}?{urlencode({name: value for name, value in filters.items() if value} | {'antes': ''})}",
         )
 
@@ -99,24 +99,24 @@ def _is_number(text: str) -> bool:
     return text.isascii() and text.isdecimal() and len(text) < 16
 
 
-def request_list_row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> RequestListRow:
-    schedule = schedule_of(history, lifecycle.number, today=today())
+def request_list_row(history: RequestHistory, booking: Booking, translate: Translations) -> RequestListRow:
+    schedule = schedule_of(history, booking.number, today=today())
     rooms: list[str] = []
     problem = ""
-    if lifecycle.result in (HELD, CONFIRMED):
+    if booking.reported_state in (HELD, CONFIRMED):
         if schedule.is_split:
             rooms = placements_in_words(schedule.placements, None, translate)
-        elif lifecycle.rooms:
-            rooms = [abbreviate_room_ids(lifecycle.rooms) or ""]
+        elif room_ids := room_ids_of(booking, today()):
+            rooms = [abbreviate_room_ids(room_ids) or ""]
         if schedule.unplaced is not None:
             problem = append_date_limits(translate("placements.no_room"), schedule.unplaced, translate)
-    is_dismissed = history.booking_by_number(lifecycle.number).dismissed_seq
+    is_dismissed = booking.dismissed_seq
     return RequestListRow(
-        lifecycle,
-        requested_rooms=room_counts_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
-        result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
+        booking,
+        requested_rooms=room_counts_in_words(translate, booking.parameters.classrooms, booking.parameters.labs),
+        result=translate("request.dismissed" if is_dismissed else f"request.results.{booking.reported_state}"),
         when=meetings_in_words(schedule.when, translate),
         rooms=rooms,
         problem=problem,
-        needs_decision=lifecycle.result == DENIED and not is_dismissed,
+        needs_decision=booking.reported_state == DENIED and not is_dismissed,
     )

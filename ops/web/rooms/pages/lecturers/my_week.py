@@ -12,35 +12,43 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
+from ops.config.time_zone import today
 from ops.services.calendars.calendar_sections import select_feed_sections
-from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.web.actions.page_action import PageAction
 from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.rooms.pages.bookings import requests
-from ops.web.rooms.views.date_fields import parse_date_or_none
-from ops.web.rooms.views.downloads import attachment_response
-from ops.web.rooms.views.own_bookings import state_key, summarize_request
-from ops.web.rooms.views.paging import select_page
-from ops.web.rooms.views.personal_week import PersonalWeek
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, run_download_in_worker, translations_for
 from ops.web.sessions import signed_in_user
+from ops.web.views.date_fields import parse_date_or_none
+from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE
+from ops.web.views.own_bookings import state_key, summarize_request
+from ops.web.views.paging import select_page
+from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.directory.grants import PERSON
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.personal_bookings import personal_bookings
 
 PATH: Final = "/mi-semana"
 SUBSCRIPTION_PATH: Final = f"{PATH}/calendario"
+EARLIER_PATH: Final = f"{PATH}/anteriores"
 PAGE_ROWS: Final = 20
 
 
 def has_bookings(history: RequestHistory, person: SignedInUser) -> bool:
     return bool(personal_bookings(history, person.account))
+
+
+def earlier_requests(history: RequestHistory, account: str) -> list[Booking]:
+    """Return a person's own requests in the terms that have ended, newest first."""
+    bookings = reversed(personal_bookings(history, account))
+    return [each for each in bookings if each.owner == account and each.calendar and each.calendar.last < today()]
 
 
 def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
@@ -60,10 +68,21 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
             previous_week=monday - timedelta(weeks=1),
             next_week=monday + timedelta(weeks=1),
             page=select_page(week.bookings, params.get("pagina", ""), PAGE_ROWS),
+            has_earlier=bool(earlier_requests(history, _require_account(request))),
             may_subscribe=history.directory.format_level >= POSITIONS_LEVEL,
             in_words=partial(date_in_words, translate=translate, weekday=True),
             hours=time_range_in_words,
             summarize=partial(summarize_request, translate=translate),
+            state_of=state_key,
+        )
+
+    async def show_earlier_requests(request: Request) -> Response:
+        bookings = earlier_requests(history, _require_account(request))
+        return render_template(
+            request,
+            "rooms/earlier_requests.html",
+            page=select_page(bookings, request.query_params.get("pagina", ""), PAGE_ROWS),
+            summarize=partial(summarize_request, translate=translations_for(request)),
             state_of=state_key,
         )
 
@@ -93,6 +112,7 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
     return [
         PageRoute(PATH, show_week, Access.SIGNED_IN),
         PageRoute(requests.PATH, show_week, Access.REQUESTERS),
+        PageRoute(EARLIER_PATH, show_earlier_requests, Access.SIGNED_IN),
         PageRoute(f"{PATH}.ics", download_calendar, Access.SIGNED_IN),
         PageRoute(SUBSCRIPTION_PATH, show_subscription, Access.SIGNED_IN),
         PageRoute(SUBSCRIPTION_PATH, subscribe, Access.SIGNED_IN, methods=["POST"]),

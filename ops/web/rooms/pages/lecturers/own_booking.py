@@ -15,19 +15,25 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.services.booking_editor import BookingEditor, build_release_command
-from ops.services.correction_scope import CorrectionScope
+from ops.config.time_zone import now, today
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.hold import plan_hold_answer
+from ops.services.bookings.release import BookingRelease, plan_release
+from ops.services.plans import LoadedHistory
 from ops.services.server_requests import command_to_request
-from ops.terminal.time_zone import now, today
 from ops.web.actions.commands import CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.bookings.requests import PATH
-from ops.web.rooms.views.booking_form import form_values_of
-from ops.web.rooms.views.booking_limits import BookingLimits
-from ops.web.rooms.views.booking_page import booking_page_context
-from ops.web.rooms.views.links import (
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import signed_in_user
+from ops.web.views.booking_form import form_values_of
+from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.booking_page import booking_page_context
+from ops.web.views.links import (
     BOOKING_PATH,
     MEETING_PATH,
     format_time_input,
@@ -35,20 +41,16 @@ from ops.web.rooms.views.links import (
     request_url,
     url_with_query,
 )
-from ops.web.rooms.views.localization import redirect_with_refusal
-from ops.web.rooms.views.own_bookings import state_key, timeline_entries
-from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
-from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
-from ops.web.sessions import signed_in_user
-from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED, Answer, CorrectPlacements
+from ops.web.views.localization import redirect_with_refusal
+from ops.web.views.own_bookings import state_key, summarize_request, timeline_entries
+from ops.web.views.selected_meeting import require_booking_from_url
+from projections.rooms.commands import ACCEPTED, CANCELED, RELEASED
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, EXPIRED, REJECTED
-from projections.rooms.queries.personal_bookings import personal_bookings
+from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings
 
 ALL_MEETINGS: Final = "todas"
 """The value of the field `sesion` that cancels every future meeting."""
@@ -57,9 +59,9 @@ ALL_MEETINGS: Final = "todas"
 def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
     history = follower.history
 
-    def require_own_booking(request: Request) -> Booking:
+    def require_own_booking(request: Request) -> PersonalBooking:
         """Return the booking in the URL. Someone else's gets the same 404 as one that does not exist."""
-        number = require_lifecycle_from_url(request, follower).number
+        number = require_booking_from_url(request, follower).number
         for booking in personal_bookings(history, signed_in_user(request).owner):
             if booking.number == number:
                 return booking
@@ -67,21 +69,25 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
 
     async def show_booking(request: Request) -> Response:
         booking, person = require_own_booking(request), signed_in_user(request)
-        context = booking_page_context(request, follower, require_lifecycle_from_url(request, follower))
+        context = booking_page_context(request, follower, booking)
+        translate = translations_for(request)
         is_owner = booking.owner == person.owner
         is_term_open = BookingLimits.of(history, booking.term.name, person.role, now()).is_term_open
         cancelled = None if context.get("moved_to") else context.get("former_meeting")
+        teaches_some = not is_owner and booking.requirements.assignments and booking.own_meetings()
+        may_replace = is_term_open and cancelled and booking.is_own(cancelled)
         return render_template(
             request,
             "rooms/own_booking.html",
             **context,
             is_owner=is_owner,
+            own_meetings=summarize_request(booking, translate).when if teaches_some else "",
             booking_state=state_key(booking),
             # Later details were written by staff, for staff.
-            note=dict(booking.at(0).requirements.details).get("note") if is_owner else None,
-            timeline=timeline_entries(history, booking, person.owner, translations_for(request)),
+            note=dict(person.reader.details_of(booking.at(0))).get("note"),
+            timeline=timeline_entries(history, booking, person.reader, translate),
             ask_again=_filled_form_url(booking) if is_owner and booking.state in (REJECTED, EXPIRED) else "",
-            replacement_url=_replacement_form_url(booking, cancelled) if cancelled and is_term_open else "",
+            replacement_url=_replacement_form_url(booking, cancelled) if cancelled and may_replace else "",
             may_cancel=is_owner or is_term_open,
             future_meetings=_future_meetings(booking),
             meeting_key=_meeting_key,
@@ -93,7 +99,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     async def withdraw_request(request: Request) -> Response:
         form, booking = await read_form(request), require_own_booking(request)
         action = PageAction(request, "withdrew a request", transaction=booking.transaction_id)
-        answer = Answer(booking.transaction_id, booking.faculty_id, accept=False)
+        answer = plan_hold_answer(action.person.actor, *booking.key, accept=False).command
         reply, url = await action.hold_or_answer(sender, answer), request_url(booking.number)
         assert reply is None or isinstance(reply, Res), "an answer ends a proposal"
         if reply is None or reply.status not in (ACCEPTED, CANCELED):
@@ -105,16 +111,18 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     async def cancel_meetings(request: Request) -> Response:
         form, booking = await read_form(request), require_own_booking(request)
         translate, url = translations_for(request), request_url(booking.number)
-        actor = str(principals.faculty(booking.faculty_id))
         reason = clean_text(str(form.get("motivo", ""))) or translate("my_requests.cancel_reason")
-        base = CorrectPlacements(str(form.get("id") or uuid4()), booking.term.name, actor, reason)
-        base = base._replace(read_seq=parse_displayed_seq(form, follower))
+        attempt = Attempt(
+            reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
+        )
         meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(booking)}
         key = str(form.get("sesion", ""))
         if key == ALL_MEETINGS and meetings:
-            command = build_release_command(base, booking.key, booking.to_state(), CorrectionScope.from_now())
+            actor = signed_in_user(request).actor
+            command = plan_release(LoadedHistory(history), actor, booking.key, BookingRelease(), attempt).command
         elif key in meetings:
             day, start, _ = meetings[key]
+            base = attempt.empty_correction(booking.term.name, principals.faculty(booking.faculty_id), history.seq)
             command = BookingEditor(booking.to_state(), base).select_meeting(day, start).cancel()
             url = meeting_url(booking.number, day, start)
         else:
@@ -155,11 +163,10 @@ def _filled_form_url(booking: Booking) -> str:
     return url_with_query(BOOKING_PATH, form_values_of(booking))
 
 
-def _future_meetings(booking: Booking) -> list[Occurrence]:
+def _future_meetings(booking: PersonalBooking) -> list[Occurrence]:
     if booking.reported_state != CONFIRMED or not booking.requirements.hours:
         return []
-    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
-    return [meeting for meeting in meetings if not has_begun(meeting, Moment.of(now()))]
+    return [meeting for meeting in booking.own_meetings() if not has_begun(meeting, Moment.of(now()))]
 
 
 def _meeting_key(meeting: Occurrence) -> str:

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from ops.services.corrections import CorrectionBuilder
+from ops.services.bookings.corrections import CorrectionBuilder
 from ops.text.placements import append_date_limits
 from ops.text.translations import Translations
 from ops.web.actions.commands import CLOSE, MOVE, REOPEN

@@ -21,11 +21,11 @@ from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.services.correction_effects import applied_effects, with_alternative_room
-from ops.services.correction_scope import CorrectionScope
-from ops.services.corrections import find_concurrent_changes, room_search
+from ops.config.time_zone import current_moment, today
+from ops.services.bookings.correction_effects import applied_effects, with_alternative_room
+from ops.services.bookings.correction_scope import CorrectionScope
+from ops.services.bookings.corrections import find_concurrent_changes, room_search
 from ops.services.server_requests import ignored_start_date_warning
-from ops.terminal.time_zone import current_moment, today
 from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
@@ -56,14 +56,14 @@ from ops.web.actions.unconfirmed_corrections import (
 )
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.date_fields import parse_date_or_none
-from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
-from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url, url_with_query
-from ops.web.rooms.views.localization import blocking_request, redirect_with_refusal, refusal_in_words
-from ops.web.rooms.views.selected_meeting import require_lifecycle_from_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
+from ops.web.views.date_fields import parse_date_or_none
+from ops.web.views.default_scope import WHOLE_TERM_FIELD
+from ops.web.views.links import MEETING_PATH, day_url, undo_url, url_with_query
+from ops.web.views.localization import blocking_request, redirect_with_refusal, refusal_in_words
+from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
@@ -225,19 +225,17 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         return await redirect_to_preview(request, origin, command)
 
     async def preview_room_search(request: Request) -> Response:
-        lifecycle, translate = require_lifecycle_from_url(request, follower), translations_for(request)
-        number = lifecycle.number
-        if (actor := principal_for_release(signed_in_user(request), lifecycle)) is None:
+        booking, translate = require_booking_from_url(request, follower), translations_for(request)
+        number = booking.number
+        if (actor := principal_for_release(signed_in_user(request), booking)) is None:
             raise HTTPException(403)
-        origin = CorrectionOrigin(FIND_ROOM, " / ".join(lifecycle.names), f"/solicitudes/{number}")
-        section = PlacementQuery(follower.history, lifecycle.term).section(number)
+        origin = CorrectionOrigin(FIND_ROOM, booking.full_name, f"/solicitudes/{number}")
+        section = PlacementQuery(follower.history, booking.term.name).section(number)
         if section is None or section.unplaced is None:
-            return _render_refusal_page(
-                request, origin, translate("preview.lacks_none", section=lifecycle.display_label)
-            )
-        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("preview.reasons.find_room"))
+            return _render_refusal_page(request, origin, translate("preview.lacks_none", section=booking.name))
+        base = CorrectPlacements(str(uuid4()), booking.term.name, str(actor), translate("preview.reasons.find_room"))
         base = CorrectionScope.from_now().apply_to_command(base, section.calendar)
-        plan = partial(room_search, base, (lifecycle.faculty_id, lifecycle.transaction_id))
+        plan = partial(room_search, base, booking.key)
         return await redirect_to_preview(request, origin, plan(), plan)
 
     return [
@@ -259,6 +257,7 @@ def _render_meeting_preview(
     return render_template(
         request,
         "rooms/meeting_preview.html",
+        warnings=[note.text(translations_for(request)) for note in previews.account_notes(pending_correction.command)],
         pending=pending_correction,
         kind=origin.kind,
         title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date
 from typing import Final
 from urllib.parse import urlencode
@@ -17,10 +18,14 @@ from es.name_validation import clean_text, find_name_error
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.services.corrections import CorrectionBuilder
-from ops.services.displaced_sections import moves_back_to_reopened_rooms
-from ops.services.shared_closures import moves_needed_in_other_terms
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.correct import RoomMove, TermCorrection, plan_correction
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.corrections import CorrectionBuilder
+from ops.services.bookings.shared_closures import moves_needed_in_other_terms
+from ops.services.days import DayRange
+from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
+from ops.services.plans import LoadedHistory
 from ops.text.corrections import requirements_in_words
 from ops.text.dates import date_range_in_words, dates_in_words
 from ops.text.translations import Translations
@@ -34,21 +39,21 @@ from ops.web.actions.commands import (
     parse_displayed_seq,
 )
 from ops.web.actions.page_action import PageAction
-from ops.web.actions.permissions import principal_for_faculties
 from ops.web.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
 from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.room_changes.correction_choices import room_choices
-from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
-from ops.web.rooms.views.links import url_with_query
-from ops.web.rooms.views.localization import redirect_with_refusal
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user, signed_in_user
+from ops.web.sessions import signed_in_user
+from ops.web.views.default_scope import WHOLE_TERM_FIELD, scope_from_form, scope_template_context
+from ops.web.views.links import url_with_query
+from ops.web.views.localization import redirect_with_refusal
 from ops.web.views.room_map import RoomMap, RoomMapBuilder, group_rooms_by_building, room_map_for_request
 from ops.web.views.time_input import parse_hours_input
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.placements import Occupant
 
@@ -90,9 +95,10 @@ def build_routes(
         )
         meeting_at = requested_map.hours if action_name == MOVE else ()
         try:
-            builder = CorrectionBuilder(history, base, _parse_scope(fields, translate))
-        except InvalidCorrection as error:
-            builder, problem = CorrectionBuilder(history, base, scope_from_form(fields)), error.text(translate)
+            builder = CorrectionBuilder(history, base, CorrectionScope.of(*_parse_limits(fields, translate)))
+        except InvalidInput as error:
+            builder = CorrectionBuilder(history, base, scope_from_form(fields))
+            problem = input_error_in_words(error, translate)
         departing_occupants = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
             try:
@@ -175,19 +181,26 @@ def build_routes(
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if action_name != MOVE and not form.get("elegida"):
             return RedirectResponse(f"{url}&mal=elegida", 303)
-        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, "", reason, read_seq=seq)
+
+        def plan(correction: TermCorrection, attempt: Attempt) -> CorrectPlacements:
+            return plan_correction(LoadedHistory(history), signed_in_user(request).actor, correction, attempt).command
+
+        # A preview gets its own id, because a form that is submitted again after Back describes another correction.
+        form_id = None if form.get("vista") else form.get("id")
         try:
-            builder = CorrectionBuilder(history, base, _parse_scope(form, translate), seq)
-            command = _build_correction(builder, form, rooms, translate)
-        except InvalidCorrection as error:
+            correction = _parse_correction(form, room_map.term, rooms, translate)
+            command = plan(
+                replace(correction, seq=seq), Attempt(reason=reason, id=str(form_id or uuid4()), read_seq=seq)
+            )
+        except InvalidInput as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
-            is_stale = error.code in ("unused", "unused_from_today") and seq < history.seq
+            is_unused = isinstance(error, InvalidCorrection) and error.code in ("unused", "unused_from_today")
+            is_stale = is_unused and seq < history.seq
             return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
-        actor = principal_for_faculties(current_user(request), {change.faculty_id for change in command.changes})
-        if actor is None:
-            raise HTTPException(403, translate("correct.not_own"))
-        command = command._replace(actor=str(actor))
-        if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
+        except Forbidden:
+            raise HTTPException(403, translate("correct.not_own")) from None
+        builder = CorrectionBuilder(history, command, CorrectionScope.of(correction.days, correction.during), seq)
+        if not correction.move and (occupants := builder.occupants(correction.closes)):
             refusal = {
                 "rechazo": IN_USE,
                 "detalle": _format_program_names([occupant.section.names[0] for occupant in occupants], translate),
@@ -195,23 +208,10 @@ def build_routes(
             return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
         if not form.get("vista"):
             return await apply_correction(request, command, action_name, rooms, url, seq)
-
-        def for_preview(command: CorrectPlacements, builder: CorrectionBuilder) -> CorrectPlacements:
-            if action_name == REOPEN:
-                command = command._replace(changes=moves_back_to_reopened_rooms(builder, rooms))
-            # The preview lists the sections that find no room, and the user decides. It gets an id of its own, because
-            # a form that is submitted again after Back describes another correction.
-            return command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
-
-        def replan() -> CorrectPlacements:
-            builder = CorrectionBuilder(history, base, _parse_scope(form, translate))
-            return for_preview(_build_correction(builder, form, rooms, translate), builder)
-
-        command = for_preview(command, builder)
         subject = translate("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
         origin = CorrectionOrigin(action_name, subject or _rooms_title(room_map, rooms, translate), url)
         result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(
-            origin, command, replan
+            origin, command, lambda: plan(correction, Attempt())
         )
         return redirect_with_refusal(url, result, translate) if isinstance(result, Res) else result
 
@@ -242,17 +242,16 @@ def build_routes(
     ]
 
 
-def _parse_scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:
-    """Parse the fields in LIMITS. Raises InvalidCorrection."""
+def _parse_limits(fields: Mapping[str, object], translate: Translations) -> tuple[DayRange, Hours]:
+    """Parse the fields in LIMITS. Raises InvalidInput."""
     first, last, times_text = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
     hours = parse_hours_input(times_text, translate)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
-    if first and fields.get(WHOLE_TERM_FIELD):
-        raise InvalidCorrection("whole_with_first", {})
-    return scope_from_form(fields)._replace(
-        first=_parse_optional_date(first), last=_parse_optional_date(last), hours=hours.hours
+    days = DayRange(
+        _parse_optional_date(first), _parse_optional_date(last), whole_term=bool(fields.get(WHOLE_TERM_FIELD))
     )
+    return days, hours.hours
 
 
 def _parse_optional_date(text: str) -> date | None:
@@ -262,16 +261,22 @@ def _parse_optional_date(text: str) -> date | None:
         raise InvalidCorrection("date", {"text": text[:20]}) from None
 
 
-def _build_correction(
-    builder: CorrectionBuilder, form: FormData, rooms: Sequence[str], translate: Translations
-) -> CorrectPlacements:
-    """Build the correction for the sections that the form displayed. Raises InvalidCorrection."""
-    action_name, other = form["accion"], str(form.get("elegida", ""))
+def _parse_correction(form: FormData, term: str, rooms: Sequence[str], translate: Translations) -> TermCorrection:
+    """Return the correction that the form describes. Raises InvalidInput."""
+    action_name, other, is_preview = form["accion"], str(form.get("elegida", "")), bool(form.get("vista"))
+    days, during = _parse_limits(form, translate)
+    # The preview lists the sections that find no room, and the user decides.
+    correction = TermCorrection(
+        term=term, days=days, during=during, allow_unplaced=is_preview and action_name in (MOVE, CLOSE)
+    )
     if action_name == MOVE:
-        return builder.move(rooms[0], other or None, parse_hours_input(str(form.get("cuando", "")), translate).hours)
+        meeting_at = parse_hours_input(str(form.get("cuando", "")), translate).hours
+        return replace(correction, room_move=RoomMove(rooms[0], other or None, meeting_at))
     if action_name == SWAP:
-        return builder.swap(rooms[0], other)
-    return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
+        return replace(correction, swap=(rooms[0], other))
+    if action_name == REOPEN:
+        return replace(correction, reopens=tuple(rooms), returns=is_preview)
+    return replace(correction, closes=tuple(rooms), move=bool(form.get("mudar")))
 
 
 def _other_term_move_links(

@@ -34,10 +34,10 @@ from ops.web.authentication import UserSessions
 from ops.web.conditional_requests import matches_etag, revalidation_headers
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.downloads import attachment_response
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_page_in_worker, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, current_user, signed_in_user
+from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE, FeedCache, preload_calendar_library
 from ops.web.views.room_map import RoomMapBuilder, room_map_for_request
 from projections.rooms.domain.term_calendar import InvalidDates

@@ -14,8 +14,10 @@ from starlette.responses import Response
 from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.web.rooms.pages.schedules.search import render_search_page
-from ops.web.rooms.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION
-from ops.web.rooms.views.schedule_blocks import (
+from ops.web.server import render_template, translations_for
+from ops.web.views.links import INSTRUCTOR, PROGRAM, ROOM, SECTION
+from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_blocks import (
     SYMBOLS,
     Audience,
     Block,
@@ -23,9 +25,7 @@ from ops.web.rooms.views.schedule_blocks import (
     displayed_hour_range,
     position_css_classes,
 )
-from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
-from ops.web.server import render_template, translations_for
-from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from projections.rooms.domain.catalog import Room
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay

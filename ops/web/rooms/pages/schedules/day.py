@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
@@ -15,14 +16,17 @@ from starlette.responses import Response
 
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
+from ops.services.imports.permissions import requestable_faculties
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import time_range_in_words
-from ops.web.actions.imports import requestable_faculties
 from ops.web.rooms.pages.administration.first_steps import first_steps
-from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter
-from ops.web.rooms.views.links import format_time_input
-from ops.web.rooms.views.paging import parse_page_number
-from ops.web.rooms.views.schedule_blocks import (
+from ops.web.server import render_template, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.day_filter import NOW, PARAMETERS, DayFilter, day_filter
+from ops.web.views.links import format_time_input, url_with_query
+from ops.web.views.paging import parse_page_number
+from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_blocks import (
     SLOT_MINUTES_MIN,
     SYMBOLS,
     Audience,
@@ -32,17 +36,18 @@ from ops.web.rooms.views.schedule_blocks import (
     is_free_during,
     position_css_classes,
 )
-from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
-from ops.web.server import render_template, translations_for
-from ops.web.sessions import current_user
-from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.timetable import DAY_MINUTES
 
 PAGE_ROOMS: Final = 120
+PHONE_ROOMS_MAX: Final = 20
+"""If a search finds more rooms, a phone lists their buildings instead."""
+
 OTHER_TIMES_MAX: Final = 4
 NEARBY_DAYS: Final = 7
 """The page links to this many days before and after its own, so that last and next Tuesday are one click away."""
@@ -52,6 +57,7 @@ class DayGridRow(NamedTuple):
     room: Room
     url: str
     blocks: Sequence[Block]
+    free_until: str
 
 
 class FreeInterval(NamedTuple):
@@ -65,10 +71,10 @@ class FreeInterval(NamedTuple):
 def signed_in_audience(request: Request, config: ClusterConfig) -> Audience:
     person = current_user(request)
     assert person is not None, "this page requires a session"
-    audience = Audience("/aulas", "/aulas/semana", role=person.role)
+    audience = Audience("/aulas", "/aulas/semana", person.reader, role=person.role)
     if person.is_requester:
-        return audience._replace(is_public=True, may_book=True, owner=person.owner)
-    return audience._replace(may_book=bool(requestable_faculties(config, person)))
+        return audience._replace(may_book=True)
+    return audience._replace(may_book=bool(requestable_faculties(config, person.actor)))
 
 
 def render_day_page(
@@ -80,8 +86,8 @@ def render_day_page(
 ) -> Response:
     """Render the day grid for the date and filters in the query string."""
     translate, params = translations_for(request), request.query_params
-    search = day_filter(params, translate)
     context = schedule_context(request, history, map_builder, audience, weekday)
+    search = day_filter(params, translate, context.builder.now)
     builder = replace(
         context.builder, attendee_count=search.seats, features=", ".join(search.features), search_text=search.text
     )
@@ -101,12 +107,15 @@ def render_day_page(
             room,
             context.url(audience.week_path, aula=room.id),
             builder.build_room_day_blocks(room, day, room_day, hours, search.free_interval),
+            _free_until_in_words(context, room_day, search.free_interval[1]) if search.free_interval else "",
         )
         for room, room_day in room_days.items()
     ]
     unplaced = [
         meeting for meeting in schedule.meetings_without_room(day) if not search.text or builder.matches_search(meeting)
     ]
+    room_counts = Counter(room.building for room in rooms)
+    lists_buildings = not search.is_set or (len(rooms) > PHONE_ROOMS_MAX and len(room_counts) > 1)
     return render_template(
         request,
         "rooms/day.html",
@@ -121,6 +130,8 @@ def render_day_page(
         other_times=other_times,
         found=_search_result_in_words(context, search, len(rooms)),
         buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
+        room_counts=room_counts if lists_buildings else {},
+        free_now_url=_free_now_url(context, search) if schedule.covers(context.today) else "",
         unplaced=[builder.build_meeting_block(meeting) for meeting in unplaced],
         hours=hours,
         now=current_time_css_classes(builder.now, day, hours),
@@ -152,7 +163,30 @@ def _search_rooms(
         return rooms, ()
     candidates = {room: context.schedule.room_day(room, context.day) for room in rooms}
     rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
+    # Operators may book a typed time outside the opening hours, but a closed building has no free rooms.
+    if search.is_for_now and _closing_time(context, *search.free_interval) is None:
+        rooms = []
     return rooms, () if rooms else _nearest_free_intervals(request, context, search.free_interval, candidates)
+
+
+def _closing_time(context: ScheduleContext, start: int, end: int) -> int | None:
+    """Return the end of the opening hours that contain an interval, or None if there are none."""
+    opening_times = context.builder.limits.opening_times(context.day.weekday())
+    return next((closes for opens, closes in opening_times if opens <= start and end <= closes), None)
+
+
+def _free_until_in_words(context: ScheduleContext, room_day: RoomDay, minute: int) -> str:
+    """Say how long a room that is free up to `minute` stays free."""
+    later_starts = [start for start, _ in room_day.busy_times() if start >= minute]
+    until = min([*later_starts, _closing_time(context, minute, minute) or DAY_MINUTES])
+    if until == DAY_MINUTES:
+        return context.builder.translate("schedule.free_rest_of_day")
+    return context.builder.translate("schedule.free_until", time=f"{until // 60}:{until % 60:02}")
+
+
+def _free_now_url(context: ScheduleContext, search: DayFilter) -> str:
+    fields = {"periodo": context.term_parameter, "edificio": search.building, "desde": NOW}
+    return url_with_query(context.builder.audience.day_path, fields)
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:

@@ -9,12 +9,12 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, select_sections
-from ops.web.rooms.views.downloads import attachment_response
-from ops.web.rooms.views.links import PROGRAM, ROOM, SECTION
-from ops.web.rooms.views.schedule_blocks import Audience
-from ops.web.rooms.views.schedule_context import schedule_context
+from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE
+from ops.web.views.links import PROGRAM, ROOM, SECTION
 from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_blocks import Audience
+from ops.web.views.schedule_context import schedule_context
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.history.store import RequestHistory
 

@@ -15,23 +15,22 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import FileResponse, Response
 
-from ops.terminal import time_zone
+from ops.config import time_zone
 from ops.web import server
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page
 from ops.web.rooms.pages.schedules.public_calendar import render_calendar_file
 from ops.web.rooms.pages.schedules.search import render_search_page
-from ops.web.rooms.views.schedule_blocks import Audience
 from ops.web.routes import Access, PageRoute
 from ops.web.sessions import preferred_language, set_language_cookie
 from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_blocks import Audience
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.visibility import VISITOR
 
 PATH: Final = "/horario"
-VISITORS: Final = Audience(
-    PATH, f"{PATH}/semana", is_public=True, layout="rooms/public.html", static_path=f"{PATH}/static"
-)
+VISITORS: Final = Audience(PATH, f"{PATH}/semana", VISITOR, layout="rooms/public.html", static_path=f"{PATH}/static")
 
 _ROOMS_STATIC: Final = Path(__file__).parents[2] / "static"
 _FILES: Final = {

@@ -13,7 +13,7 @@ from starlette.responses import Response
 
 from es.name_validation import fold_for_search
 from nodes.config.cluster import ClusterConfig
-from ops.terminal import time_zone
+from ops.config import time_zone
 from ops.text.dates import date_limits_in_words, meetings_in_words, weekly_hours
 from ops.text.meeting_times import duration_in_words, hours_in_words, prevent_line_breaks
 from ops.text.placements import closure_in_words, closures_in_words
@@ -24,13 +24,11 @@ from ops.text.translations import Translations
 from ops.web.actions.commands import allowed_corrections, operator_principal
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
-from ops.web.rooms.views.downloads import EXPORTS, table_download_response
-from ops.web.rooms.views.links import booking_url
-from ops.web.rooms.views.schedule_context import requested_term
-from ops.web.rooms.views.week_grid import request_url
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
-from ops.web.sessions import current_user
+from ops.web.sessions import current_user, signed_in_user
+from ops.web.views.downloads import EXPORTS, table_download_response
+from ops.web.views.links import booking_url
 from ops.web.views.room_map import (
     MapBuilding,
     RoomCell,
@@ -42,16 +40,18 @@ from ops.web.views.room_map import (
     room_map_for_request,
     term_query_prefix,
 )
+from ops.web.views.schedule_context import requested_term
 from ops.web.views.time_input import parse_times_input
+from ops.web.views.week_grid import request_url
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, meetings, slots
 from projections.rooms.domain.periods import Times
+from projections.rooms.history.booking import Booking
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.request_schedules import BookedTimes
-from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.room_status import FREE, SHARED
 
 _MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
@@ -79,20 +79,20 @@ _OPTIONAL_COLUMNS: Final = (
 class RoomDetail(NamedTuple):
     """The detail panel of the selected room.
 
-    - `lifecycle`: the request that has the room
+    - `booking`: the request that has the room
     - `reason`: why that request got the room, or why the room is closed
     - `history`: requests that have had the room, newest first, each with whether it served as a lab
     - `hourly_requests`: the requests that have it by the hour on the days in the search, with their hours and dates
     - `groups`, `minutes`: the number of requests that have it by the hour, and the minutes per week that they occupy
-    - `dates`, `closure_dates`: the dates on which `lifecycle` has the room and on which it is closed, if these are
+    - `dates`, `closure_dates`: the dates on which `booking` has the room and on which it is closed, if these are
       limited
     """
 
     cell: RoomCell
-    lifecycle: RequestLifecycle | None
+    booking: Booking | None
     reason: str | None
-    history: Sequence[tuple[RequestLifecycle, bool]]
-    hourly_requests: Sequence[tuple[RequestLifecycle, str, str]] = ()
+    history: Sequence[tuple[Booking, bool]]
+    hourly_requests: Sequence[tuple[Booking, str, str]] = ()
     groups: int = 0
     minutes: int = 0
     dates: str = ""
@@ -307,18 +307,18 @@ def _build_room_detail(
     cell, translate = _find_room_cell(room_map, name), translations_for(request)
     if cell is None:
         raise HTTPException(404, translate("rooms.no_room", room=name))
-    lifecycle = None if cell.request is None else follower.requests.lifecycle_of(cell.request)
+    occupant = follower.history.find_booking(cell.request)
     reason = (
         _closure_reason(follower, room_map, cell)
-        if lifecycle is None
-        else _allocation_reason(follower, lifecycle, cell, translate)
+        if occupant is None
+        else _allocation_reason(follower, signed_in_user(request).reader.view(occupant), cell, translate)
     )
     bookings = () if room_map.is_over else map_builder.bookings(room_map, (cell.room.id,)).get(cell.room.id, ())
     by_hour = [booking for booking in bookings if _leaves_room_partly_free(booking.when)]
     groups, minutes = _weekly_use([booking.when for booking in by_hour])
     return RoomDetail(
         cell,
-        lifecycle,
+        occupant,
         reason,
         history=_room_occupant_history(
             follower, cell.room.id, except_requests={booking.request for booking in by_hour}
@@ -342,26 +342,22 @@ def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
     )
 
 
-def _room_occupant_history(
-    follower: LogFollower, room: str, except_requests: set[int]
-) -> list[tuple[RequestLifecycle, bool]]:
+def _room_occupant_history(follower: LogFollower, room: str, except_requests: set[int]) -> list[tuple[Booking, bool]]:
     """Return the requests that have had a room, newest first, each with whether it served as a lab."""
-    occupants = []
-    for tenure in reversed(follower.room_status.history(room)):
-        if tenure.request not in except_requests and (lifecycle := follower.requests.lifecycle_of(tenure.request)):
-            occupants.append((lifecycle, tenure.mobile))
-    return occupants
+    tenures = [tenure for tenure in follower.room_status.history(room) if tenure.request not in except_requests]
+    return [(follower.history.booking_by_number(tenure.request), tenure.mobile) for tenure in reversed(tenures)]
 
 
 def _bookings_on_searched_days(
     follower: LogFollower, bookings: Sequence[BookedTimes], searched: Hours, translate: Translations
-) -> Iterator[tuple[RequestLifecycle, str, str]]:
+) -> Iterator[tuple[Booking, str, str]]:
     """Yield the request, hours and dates of each booking on the weekdays of a search, or of all without one."""
     days = {start // SLOTS_A_DAY for start, _ in meetings(searched)}
     for booking in bookings:
         is_on_day = not days or any(start // SLOTS_A_DAY in days for start, _, _ in booking.when.stored.spans)
-        if is_on_day and (lifecycle := follower.requests.lifecycle_of(booking.request)):
-            yield lifecycle, *_describe_hours_and_dates(booking.when, translate)
+        if is_on_day:
+            occupant = follower.history.booking_by_number(booking.request)
+            yield occupant, *_describe_hours_and_dates(booking.when, translate)
 
 
 def _describe_hours_and_dates(dated_times: DatedTimes, translate: Translations) -> tuple[str, str]:
@@ -381,11 +377,8 @@ def _leaves_room_partly_free(dated_times: DatedTimes) -> bool:
     return bool(dated_times.hours) or not dated_times.covers_all_times
 
 
-def _allocation_reason(
-    follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, translate: Translations
-) -> str:
+def _allocation_reason(follower: LogFollower, booking: Booking, cell: RoomCell, translate: Translations) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
-    booking = follower.history.booking_by_number(lifecycle.number)
     position = booking.term.position_of(cell.room.id)
     for step in reversed(booking.timeline()):
         if any(move.to == position for move in step.moves):

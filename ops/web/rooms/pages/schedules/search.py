@@ -8,12 +8,12 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import fold_for_search
-from ops.web.rooms.views.class_search import find_classes
-from ops.web.rooms.views.links import BUILDING, INSTRUCTOR, PROGRAM, ROOM, SECTION
-from ops.web.rooms.views.schedule_blocks import Audience
-from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
 from ops.web.server import render_template
+from ops.web.views.class_search import find_classes
+from ops.web.views.links import BUILDING, INSTRUCTOR, PROGRAM, ROOM, SECTION
 from ops.web.views.room_map import RoomMapBuilder
+from ops.web.views.schedule_blocks import Audience
+from ops.web.views.schedule_context import ScheduleContext, schedule_context
 from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import course_titles, instructor_requests, requests_by_section_name

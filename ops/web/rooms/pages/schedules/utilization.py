@@ -14,9 +14,9 @@ from starlette.responses import Response
 from ops.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.downloads import EXPORTS, table_download_response
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_page_in_worker, render_template, run_download_in_worker, translations_for
+from ops.web.views.downloads import EXPORTS, table_download_response
 from ops.web.views.room_map import MOBILE, RoomMap, RoomMapBuilder, room_map_for_request, term_query_prefix
 from ops.web.views.time_input import TimeInput, parse_hours_input
 from projections.rooms.domain.catalog import CLASSROOM, LAB

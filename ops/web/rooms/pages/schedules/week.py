@@ -17,8 +17,9 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
+from ops.config import time_zone
+from ops.services.bookings.placement_fields import non_empty_columns
 from ops.services.export_rows import COLUMNS
-from ops.services.placement_fields import non_empty_columns
 from ops.services.timetable import (
     APPENDED_COLUMNS,
     closure_notes,
@@ -27,7 +28,6 @@ from ops.services.timetable import (
     timetable_row,
     unplaced_meeting_notes,
 )
-from ops.terminal import time_zone
 from ops.text.meeting_times import duration_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
@@ -37,10 +37,14 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.schedules.dated_week import render_week_page
 from ops.web.rooms.pages.schedules.day import render_day_page, signed_in_audience
 from ops.web.rooms.pages.schedules.search import render_search_page
-from ops.web.rooms.views.downloads import EXPORTS, table_download_response
-from ops.web.rooms.views.links import BUILDING, PROGRAM, ROOM, SEARCH_PATH
-from ops.web.rooms.views.schedule_context import requested_day, requested_term
-from ops.web.rooms.views.week_grid import (
+from ops.web.routes import Access, PageRoute
+from ops.web.server import render_template, run_download_in_worker, translations_for
+from ops.web.sessions import current_user
+from ops.web.views.downloads import EXPORTS, table_download_response
+from ops.web.views.links import BUILDING, PROGRAM, ROOM, SEARCH_PATH
+from ops.web.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_for_request
+from ops.web.views.schedule_context import requested_day, requested_term
+from ops.web.views.week_grid import (
     GridColumn,
     build_grid_blocks,
     duration_css_classes,
@@ -49,10 +53,6 @@ from ops.web.rooms.views.week_grid import (
     meetings_in_blocks,
     weekly_request_url,
 )
-from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, run_download_in_worker, translations_for
-from ops.web.sessions import current_user
-from ops.web.views.room_map import RoomCell, RoomMap, RoomMapBuilder, room_map_for_request
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.history.store import RequestHistory

@@ -12,9 +12,9 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
-from ops.web.rooms.views.downloads import EXPORTS, table_download_response
 from ops.web.routes import Access, PageRoute
 from ops.web.server import run_download_in_worker, translations_for
+from ops.web.views.downloads import EXPORTS, table_download_response
 
 _FOLDER: Final = Path(__file__).parents[4] / "data/examples"
 _LISTS: Final = {"aulas": "rooms", "cursos": "courses"}

@@ -12,8 +12,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.rooms import principals
+from ops.lists.files.diagnostics import InvalidImportFile
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.write_back import copy_file_with_rooms
 from ops.text.diagnostics import diagnostics_in_words
@@ -21,11 +21,11 @@ from ops.web.actions.commands import operator_principal
 from ops.web.actions.import_archive import FileStore, StoredFile
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.downloads import attachment_response
-from ops.web.rooms.views.localization import import_error_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import run_download_in_worker, translations_for
 from ops.web.sessions import current_user
+from ops.web.views.downloads import attachment_response
+from ops.web.views.localization import import_error_in_words
 
 PATH: Final = "/periodos/archivos"
 

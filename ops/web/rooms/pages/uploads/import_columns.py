@@ -6,95 +6,50 @@ Its form posts to the same address as the upload form, with the key of the store
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from itertools import chain, islice, repeat
 from typing import Final, NamedTuple
 
-from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData, UploadFile
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from nodes.imports import request_rows
-from nodes.imports.files.diagnostics import DURATION_OPTION, InvalidImportFile
-from nodes.imports.requests import RequestImport
-from nodes.imports.rooms import RoomImport
-from nodes.imports.tables import columns as fields
-from nodes.imports.tables.cells import parse_whole_number
-from nodes.imports.tables.columns import IGNORED, ColumnVocabulary, format_columns_option
-from nodes.imports.tables.file_outline import read_file_outline
-from nodes.imports.tables.table_detection import ALL_SHEETS
-from nodes.imports.times.durations import DURATION_MINUTES_MAX
-from nodes.imports.values.meanings import Answers
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.request_rows import ROLES
+from ops.lists.requests import RequestImport
+from ops.lists.rooms import RoomImport
+from ops.lists.tables.cells import parse_whole_number
+from ops.lists.tables.columns import ROOMS
+from ops.lists.tables.table_detection import ALL_SHEETS
+from ops.lists.times.durations import DURATION_MINUTES_MAX
+from ops.lists.values.meanings import REQUEST_MEANINGS, ROOM_MEANINGS, Answers
+from ops.lists.values.summary import ColumnTable
 from ops.web.actions.uploads import FileReview, Uploads
-from ops.web.rooms.pages.uploads.import_values import VALUE_FIELDS, read_answers
-from ops.web.rooms.views.localization import import_error_in_words, sheet_names_from_form
+from ops.web.rooms.pages.uploads.import_values import (
+    ROLE_FIELDS,
+    VALUE_FIELDS,
+    FileKind,
+    build_column_form,
+    read_answers,
+)
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from projections.rooms.domain.meeting_times import DAYS
+from ops.web.views.localization import import_error_in_words, sheet_names_from_form
 
 FILES_MAX: Final = 20
 """The number of entries that each upload form keeps in memory. Entries for the same upload share its content."""
 
-_FILE_FIELDS: Final = (
-    "archivo",
-    "guardado",
-    "columnas",
-    "columna",
-    "hojas",
-    "hoja",
-    "recordar",
-    "olvidar",
-    *VALUE_FIELDS,
-)
+_FILE_FIELDS: Final = ("archivo", "guardado", "columnas", "hojas", "hoja", "olvidar", *ROLE_FIELDS, *VALUE_FIELDS)
 """The form fields that describe the file. All others are options, which are carried from page to page."""
 
-
-class FileKind(NamedTuple):
-    """A kind of import file: the address of its upload form, its known titles, and the fields on offer."""
-
-    path: str
-    vocabularies: Sequence[ColumnVocabulary]
-    fields: Sequence[str]
-
-
-ROOM_FILES: Final = FileKind(
-    "/periodos/lista",
-    (fields.ROOMS,),
-    (fields.ROOM, fields.TYPE, fields.BUILDING, fields.SEATS, fields.LABELS, fields.FACULTY, fields.KEPT_FOR),
-)
-REQUEST_FILES: Final = FileKind(
-    "/pedir/lista",
-    (request_rows.SECTIONS, request_rows.REQUEST_COLUMNS),
-    (
-        request_rows.PROGRAM,
-        request_rows.CODE,
-        request_rows.GROUP,
-        request_rows.CRN,
-        fields.FACULTY,
-        fields.SEATS,
-        fields.DAYS,
-        fields.HOURS,
-        fields.FROM,
-        fields.UNTIL,
-        request_rows.WEEKS,
-        request_rows.DATES,
-        request_rows.CLASSROOMS,
-        request_rows.LABS,
-        request_rows.NEEDS,
-        request_rows.PREFERENCES,
-        *request_rows.EXTRA_FIELDS,
-        *request_rows.WEEKDAYS,
-    ),
-)
+ROOM_FILES: Final = FileKind("/periodos/lista", ROOMS.roles, ROOM_MEANINGS)
+REQUEST_FILES: Final = FileKind("/pedir/lista", ROLES, REQUEST_MEANINGS)
 
 
 class UploadedFile(NamedTuple):
     """An uploaded file and the choices with which it is read.
 
-    columns: The columns that the user specified, or None to detect them.
-    preselected_fields: The field that the page preselects for each column.
-    is_detected: Whether `preselected_fields` was detected, rather than specified by the user or guessed after an error.
+    columns: The roles that the user typed in column order, if any.
+    table: How the file was last read.
     lacks_ends: Whether some rows have a start but no end, so that the page asks for a duration.
     earlier_answers: The answers before the latest form, which still apply if the new ones are invalid.
     """
@@ -104,8 +59,7 @@ class UploadedFile(NamedTuple):
     options: Mapping[str, str]
     columns: str | None = None
     sheets: Sequence[str] = ()
-    preselected_fields: Sequence[str] = ()
-    is_detected: bool = False
+    table: ColumnTable = ColumnTable()
     lacks_ends: bool = False
     answers: Answers = Answers()
     earlier_answers: Answers = Answers()
@@ -131,7 +85,7 @@ class ColumnChooser:
         """Return the route of the page to which previews link."""
 
         async def show_column_page(request: Request) -> Response:
-            return await self._render_page(request, self._require_stored_file(request, request.path_params["key"]))
+            return self._render_page(request, self._require_stored_file(request, request.path_params["key"]))
 
         return PageRoute(self._file_kind.path + "/{key}/columnas", show_column_page, Access.STAFF)
 
@@ -142,50 +96,37 @@ class ColumnChooser:
         if isinstance(upload, UploadFile) and upload.filename:
             data = await upload.read()
             await upload.close()
-            return UploadedFile(upload.filename, data, options, columns, sheet_names_from_form(form))
+            answers = Answers(keeps_columns=columns is not None)
+            return UploadedFile(upload.filename, data, options, columns, sheet_names_from_form(form), answers=answers)
         if "guardado" not in form:
             return None
         file = self._require_stored_file(request, str(form["guardado"]))
         sheets = list(map(str, form.getlist("hoja"))) or sheet_names_from_form(form)
-        if chosen_fields := list(map(str, form.getlist("columna"))):
-            # Unchanged columns are detected again, so that sheets may differ in their order of columns.
-            is_other_sheet = bool(sheets and file.sheets) and file.sheets[0] not in sheets
-            is_detected = chosen_fields == file.preselected_fields and (file.is_detected or is_other_sheet)
-            columns = None if is_detected else ",".join(chosen_fields)
-        answers = read_answers(form, file.answers)
-        return UploadedFile(
-            file.name, file.data, options, columns, sheets, answers=answers, earlier_answers=file.answers
-        )
+        shown_sheets = file.table.selected_sheets[:1]
+        if "hoja" in form and shown_sheets and shown_sheets[0] not in sheets:  # the choices were for another sheet
+            return UploadedFile(file.name, file.data, options, sheets=sheets)
+        answers = read_answers(form, file.answers, self._file_kind)
+        return file._replace(options=options, sheets=sheets, answers=answers, earlier_answers=file.answers)
 
     def store_for_review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
-        preselected_fields = format_columns_option(parsed_file.columns).split(",")
         skipped_rows = parsed_file.skipped_rows if isinstance(parsed_file, RequestImport) else ()
         lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.reasons)
-        chosen_sheets = "\n".join(file.sheets)
-        file = file._replace(sheets=parsed_file.sheets, preselected_fields=preselected_fields, lacks_ends=lacks_ends)
-        key = self._uploaded_files.store(file._replace(is_detected=file.columns is None))
-        form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": chosen_sheets}
+        key = self._uploaded_files.store(file._replace(table=parsed_file.column_table, lacks_ends=lacks_ends))
+        form = {**file.options, "guardado": key, "hojas": "\n".join(file.sheets)}
         all_sheets_form = form | {"hojas": ALL_SHEETS} if parsed_file.similar_sheets else {}
         path = self._file_kind.path
         return FileReview(path, f"{path}/{key}/columnas", parsed_file.notes, all_sheets_form, form)
 
-    async def render_correctable_error(
+    def render_correctable_error(
         self, request: Request, file: UploadedFile, error: InvalidImportFile
     ) -> Response | None:
         """Return the page with the error, or None if choosing columns or sheets cannot correct it."""
-        if error.columns is None:
+        if error.table is None:
             return None
-        code = error.diagnostic.code
-        lacks_ends = code == "no_end" or DURATION_OPTION in (error.required_options or ())
-        # If only an option is missing, unchanged columns are detected again.
-        lacks_option = code == "no_faculty" or (code == "no_end" and error.required_options is None)
-        file = file._replace(
-            preselected_fields=error.columns.split(","),
-            is_detected=lacks_option and file.columns is None,
-            lacks_ends=lacks_ends,
+        return self._render_page(
+            request, file._replace(table=error.table, lacks_ends=error.diagnostic.code == "no_end"), error
         )
-        return await self._render_page(request, file, error)
 
     def _require_stored_file(self, request: Request, key: str) -> UploadedFile:
         file = self._uploaded_files.get(key)
@@ -193,16 +134,9 @@ class ColumnChooser:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         return file
 
-    async def _render_page(
-        self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None
-    ) -> Response:
+    def _render_page(self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None) -> Response:
         translate = translations_for(request)
-        sheets = [error.diagnostic.sheet] if error and error.diagnostic.sheet and not file.sheets else file.sheets
-        outline = await run_in_threadpool(read_file_outline, file.data, self._file_kind.vocabularies, sheets)
-        preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.titles)))
-        file = file._replace(sheets=outline.selected, preselected_fields=preselected_fields)
-        names = dict(translate.table("lists.holds"))
-        names |= {field: translate(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
+        column_form = build_column_form(file.table.columns, self._file_kind, translate)
         return render_template(
             request,
             "rooms/import_columns.html",
@@ -210,10 +144,9 @@ class ColumnChooser:
             action=self._file_kind.path,
             key=self._uploaded_files.store(file),
             file=file,
-            outline=outline,
-            may_keep_columns=self._file_kind is REQUEST_FILES,
-            choices={IGNORED: translate("lists.passed"), **{field: names[field] for field in self._file_kind.fields}},
+            column_form=column_form,
             faculties=self._faculties(request),
             error=error and f"{file.name}: {import_error_in_words(error, translate)}",
+            missing_roles=", ".join(column_form.roles[role] for role in error.missing_roles) if error else "",
             lacks_faculty=error is not None and error.diagnostic.code == "no_faculty",
         )

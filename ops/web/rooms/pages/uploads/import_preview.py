@@ -9,10 +9,9 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.tables.columns import IGNORED
-from nodes.imports.values.summary import UNUSED, ColumnValues, CountedValue
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
+from ops.services.imports.permissions import may_change_bookings, may_change_faculty
 from ops.text.dates import requested_times_in_words
 from ops.text.diagnostics import SHOWN_LINES, diagnostic_in_words, diagnostics_in_words
 from ops.text.import_plans import (
@@ -25,29 +24,28 @@ from ops.text.import_plans import (
     sections_gained_by_ignoring_order,
     unrelated_list_warning,
 )
-from ops.text.import_values import grouped_diagnostics_in_words, values_in_words
+from ops.text.import_values import grouped_diagnostics_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.refusals import translate_refusal
 from ops.text.requests import request_in_words, room_counts_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.row_changes import cross_listing_in_words
 from ops.text.translations import Translations
-from ops.web.actions.imports import ImportJob, may_change_existing_requests, may_change_faculty
+from ops.web.actions.imports import ImportJob, actor_of
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import translate_column_mapping
+from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES
+from ops.web.rooms.pages.uploads.import_values import build_column_form
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
+from projections.rooms.queries.requests import RequestQuery
 
 SHOWN_MAX: Final = 25
 """The number of rows of one group that are shown unfolded."""
 
 FOLDED_MAX: Final = 2_000
 """The number of further rows that a page holds for one group, which keeps it usable in a browser."""
-
-CHOICES_MAX: Final = 700
-"""The number of values that get a choice of meaning. More would exceed the limit on a form's fields."""
 
 
 class TableRow(NamedTuple):
@@ -111,7 +109,7 @@ class ImportView:
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
         changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
-        answered = {meaning.column for meaning in parsed_file.meanings}
+        unusable = parsed_file.unusable_answers
         describe = partial(diagnostic_in_words, translate=translate)
         return {
             "counts": report.counts_by_kind,
@@ -121,40 +119,27 @@ class ImportView:
             "withdrawn": withdrawn,
             "has_effect": bool(pending or withdrawn or parsed_file.answers_to_save),
             "has_choices": any(row.choice is not None for row in changed_rows),
-            "may_replace": preview is None or may_change_existing_requests(self._person, preview),
+            "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "may_release": all(
-                may_change_faculty(self._person, row.faculty_id) for row in (preview.missing if preview else ())
+                may_change_faculty(actor_of(self._person), row.faculty_id)
+                for row in (preview.missing if preview else ())
             ),
             "send_label": self._describe_sending(pending),
             "file_choices": list(self._describe_file_choices()),
             "halted": self._why_halted(),
             "differing": list(self._describe_mismatches()),
             "row_notes": list(self._row_notes()),
-            "columns": translate_column_mapping(parsed_file.columns, translate),
-            "unused": ", ".join(
-                column.title
-                for column in parsed_file.columns
-                if column.field == IGNORED and column.title and column.title not in answered
-            ),
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
             "unclear_causes": list(grouped_diagnostics_in_words(parsed_file.row_errors, describe, translate)),
-            "value_columns": list(self._value_columns()),
-            "answer_notes": diagnostics_in_words(parsed_file.answer_notes, translate),
-            "has_kept_answers": any(
-                note.code in ("kept_meanings", "kept_columns") for note in parsed_file.answer_notes
-            ),
+            "column_form": build_column_form(parsed_file.column_table.by_priority, REQUEST_FILES, translate),
+            "unusable_answers": diagnostics_in_words(unusable, translate),
+            "answer_notes": [describe(note) for note in parsed_file.answer_notes if note not in unusable],
+            "has_kept_answers": bool(unusable)
+            or any(note.code in ("kept_meanings", "kept_columns") for note in parsed_file.answer_notes),
             "combined": [cross_listing_in_words(group, translate) for group in report.newly_combined_classes],
             "sentence": lambda text: text[:1].upper() + text[1:],
         }
-
-    def _value_columns(self) -> Iterator[tuple[ColumnValues, str, Sequence[CountedValue]]]:
-        """Yield each column with its summary and the values that get a choice."""
-        free_count = CHOICES_MAX
-        for column in self._import_job.parsed_file.column_values:
-            choices = column.values[: min(free_count, SHOWN_MAX) if column.role == UNUSED else free_count]
-            free_count = max(0, free_count - len(choices) - 1)
-            yield column, values_in_words(column, column.shown_values, self._translate), choices
 
     def _describe_sending(self, pending: int) -> str:
         """Return the label of the button that sends. For sections, it counts only those that get or change a room."""
@@ -204,7 +189,9 @@ class ImportView:
 
     def _build_row_group(self, results: Sequence[RowResult], shown_count: int) -> RowGroup:
         listed_results = results[: shown_count + FOLDED_MAX]
-        numbers = self._follower.requests.numbers_by_id(filter(None, (row.transaction_id for row in listed_results)))
+        numbers = RequestQuery(self._follower.history).numbers_by_id(
+            filter(None, (row.transaction_id for row in listed_results))
+        )
         rows = [self._table_row(result, numbers) for result in listed_results]
         return RowGroup(rows[:shown_count], rows[shown_count:], len(results) - len(rows))
 
@@ -239,7 +226,9 @@ class ImportView:
         is_open = preview_row.conflict is not None and preview_row.conflict.can_be_overruled
         return row._replace(
             other_room_count=0 if job.parsed_file.has_hours else preview_row.had,
-            choice=index if (is_open or is_chosen) and may_change_faculty(self._person, request.faculty_id) else None,
+            choice=index
+            if (is_open or is_chosen) and may_change_faculty(actor_of(self._person), request.faculty_id)
+            else None,
             is_chosen=is_chosen,
             keep_choice=index if preview_row.small_room_seats and is_operator else None,
         )

@@ -13,25 +13,33 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
+from ops.errors import OperationError
+from ops.services.errors import Forbidden
+from ops.services.imports.errors import ImportNotFound, ImportRefused
+from ops.services.imports.undo_sending import UndoPreview, may_undo_import
 from ops.text.actors import person_in_words
 from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
 from ops.web.actions.commands import SETTLE_PATIENCE_S
-from ops.web.actions.import_undo import UndoJob, may_undo_import, preview_undo, read_import_changes
+from ops.web.actions.import_undo import UndoJob
 from ops.web.actions.page_action import PageAction
 from ops.web.live.log_follower import LogFollower
-from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD
-from ops.web.rooms.views.links import url_with_query
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import signed_in_user
+from ops.web.views.default_scope import WHOLE_TERM_FIELD
+from ops.web.views.links import url_with_query
 from projections.rooms.queries.import_changes import ImportChanges
-from projections.rooms.queries.undo import UndoRefused
 
 
 class _RunningUndo(NamedTuple):
     imported: ImportChanges
     job: UndoJob
     task: asyncio.Task[object]
+
+
+async def _send_undo(job: UndoJob, preview: UndoPreview) -> None:
+    with suppress(OperationError):  # the next preview shows what is left, or the cause
+        await job.send(preview)
 
 
 def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageRoute]:
@@ -44,25 +52,26 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
         whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
         workers = get_site_context(request).download_workers
         result_url = url_with_query(request.url.path, {"enviado": "1", WHOLE_TERM_FIELD: whole_term})
-        if (undo := running.get(import_id)) and may_undo_import(person, undo.imported):
+        if (undo := running.get(import_id)) and may_undo_import(person.actor, undo.imported):
             if request.method == "POST":
                 return RedirectResponse(result_url, 303)
             return render_template(request, "rooms/import_undo.html", stage="sending", job=undo.job)
-        job = UndoJob(config, follower, workers, person, history.seq, bool(whole_term))
+        job = UndoJob(config, follower, workers, person)
         try:
-            imported = await read_import_changes(workers, history, import_id, whole_term=bool(whole_term))
-        except UndoRefused as refusal:
-            if refusal.conflict is not None:
-                raise HTTPException(409, translate("import_undo.closed")) from None
+            preview = await job.preview(import_id, whole_term=bool(whole_term))
+        except ImportRefused:
+            raise HTTPException(409, translate("import_undo.closed")) from None
+        except ImportNotFound:
             raise HTTPException(404, f"{translate('import_undo.unknown')} {translate('import_undo.older')}") from None
-        if not may_undo_import(person, imported):
-            raise HTTPException(403)
-        if (plan := await preview_undo(config, history, imported, person)) is None:
-            raise HTTPException(503, translate("import_undo.no_log"))
+        except Forbidden:
+            raise HTTPException(403) from None
+        except OperationError:
+            raise HTTPException(503, translate("import_undo.no_log")) from None
+        imported, plan = preview.imported, preview.plan
         if request.method == "POST":
             if plan.steps and import_id not in running:
                 PageAction(request, "undid an import", term=imported.term, id=import_id).record()
-                task = asyncio.create_task(job.run(imported, plan))
+                task = asyncio.create_task(_send_undo(job, preview))
                 running[import_id] = _RunningUndo(imported, job, task)
                 task.add_done_callback(lambda _: running.pop(import_id))
                 with suppress(TimeoutError):  # a large undo continues, and the page shows its progress

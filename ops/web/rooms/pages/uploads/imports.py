@@ -19,26 +19,22 @@ from starlette.responses import RedirectResponse, Response
 from es.errors import EsError
 from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_requests
-from nodes.imports.values.meanings import Answers
-from ops.services.imports.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
-from ops.services.imports.term_for_import import saved_answers, sections_corrected_since_preview, term_details
-from ops.services.imports.write_back import ReadOptions
-from ops.terminal.exit_codes import CommandExit
-from ops.terminal.options import ClusterOptions
-from ops.terminal.time_zone import today
+from ops.config.time_zone import today
+from ops.errors import OperationError
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.tables.columns import format_columns_option
+from ops.lists.values.meanings import Answers
+from ops.services.errors import Forbidden
+from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.errors import ImportRefused
+from ops.services.imports.list_reader import ListReader, ReadOptions
+from ops.services.imports.permissions import may_change_bookings, requestable_faculties, require_permission
+from ops.services.imports.term_for_import import sections_corrected_since_preview
 from ops.text.row_changes import cross_listing_in_words
 from ops.web.actions.commands import CommandSender, operator_principal, sender_for_user
+from ops.web.actions.followed_log import FollowedLog
 from ops.web.actions.import_archive import FileStore, ImportFile
-from ops.web.actions.import_sender import ImportSender
-from ops.web.actions.imports import (
-    PREVIEW_WAIT_S,
-    ImportJob,
-    changeable_faculties,
-    may_change_existing_requests,
-    requestable_faculties,
-)
+from ops.web.actions.imports import ImportJob, actor_of
 from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
@@ -47,12 +43,12 @@ from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
-from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.links import day_url
-from ops.web.rooms.views.localization import import_error_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
+from ops.web.views.faculty_order import ordered_faculties
+from ops.web.views.links import day_url
+from ops.web.views.localization import import_error_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.planning.preview import (
     ImportOptions,
@@ -61,16 +57,13 @@ from projections.rooms.queries.overview import nearest_day
 
 PATH: Final = "/pedir/lista"
 
-PLANNING_PATIENCE_S: Final = 1.5
-"""How long a request waits for a plan before the page shows the planner's progress instead."""
-
 SENDING_PATIENCE_S: Final = 0.5
-"""The same for sending, so that a short list shows its results at once and not with the page's next refresh."""
+"""How long a request waits for the sending, so that a short list shows its results before the page's next refresh."""
 
 
 def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedInUser | None) -> Sequence[str]:
     """Return the names of the file's faculties for which the user may not request rooms."""
-    allowed_faculties = requestable_faculties(config, person)
+    allowed_faculties = requestable_faculties(config, actor_of(person))
     faculty_ids = dict.fromkeys(request.faculty_id for request in job.requests)
     return [config.faculty_names()[faculty_id] for faculty_id in faculty_ids if faculty_id not in allowed_faculties]
 
@@ -140,26 +133,15 @@ class _ImportPages:
         list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
-        read = partial(
-            read_requests,
-            file.data,
-            term,
-            faculty_id=faculty_id,
-            columns=file.columns,
-            sheets=file.sheets,
-            apart=apart,
-            first_day=first_day,
-            details=term_details(self._follower.history, self._config, term),
-            duration=file.default_duration_minutes,
-            answers=file.answers,
-            saved_answers=saved_answers(self._follower.history),
-        )
+        reader = ListReader.for_term(self._follower.history, self._config, term)
+        options = ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes)
+        read = partial(reader.read, file.data, options=options, answers=file.answers)
         answer_error = None
         try:
             try:
                 parsed_file = await run_in_threadpool(read, faculties)
             except InvalidImportFile as error:
-                if file.answers.meanings != file.earlier_answers.meanings:
+                if error.table is None and file.answers.meanings != file.earlier_answers.meanings:
                     # Show the previous preview again, so that a mistyped meaning does not cost the upload.
                     file = file._replace(answers=file.earlier_answers)
                 elif error.diagnostic.code == "all_skipped":  # kept answers can be changed only in a preview
@@ -170,7 +152,7 @@ class _ImportPages:
                 read = partial(read, answers=file.answers)
                 parsed_file = await run_in_threadpool(read, faculties)
         except InvalidImportFile as error:
-            return await self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
+            return self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
                 request,
                 400,
                 error=f"{file.name}: {import_error_in_words(error, translate)}",
@@ -183,12 +165,20 @@ class _ImportPages:
                 whole_term="todo" in fields,
                 list_name=list_name,
             )
-        job = ImportJob(file.name, term, parsed_file, review=self.chooser.store_for_review(file, parsed_file))
-        job.whole_term, job.options = "todo" in fields, job.options._replace(list_name=list_name)
-        job.answer_error = answer_error
-        job.file = ImportFile(
-            file.data,
-            ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes),
+        if file.answers.roles and reader.saved_answers is None:  # the download must read the file in the same way
+            options = options._replace(columns=format_columns_option(parsed_file.columns))
+        job = ImportJob(
+            FollowedLog(self._config, self._follower, get_site_context(request).download_workers),
+            self._config,
+            actor_of(current_user(request)),
+            term,
+            parsed_file,
+            ImportOptions(again=True, replaces=None, list_name=list_name),
+            whole_term="todo" in fields,
+            name=file.name,
+            review=self.chooser.store_for_review(file, parsed_file),
+            answer_error=answer_error,
+            file=ImportFile(file.data, options),
         )
         if parsed_file.unknown_faculties:
             job.unknown_faculties = await run_in_threadpool(
@@ -206,7 +196,7 @@ class _ImportPages:
         if job.has_file_choices and may_send and not parsed_file.problems:
             job.awaits_choices = True
         elif parsed_file.requests and not parsed_file.problems:
-            await self._refresh_preview(job, person)
+            await job.refresh_preview(actor_of(person))
         return RedirectResponse(f"{PATH}/{self._uploads.store(job, memory_bytes)}", 303)
 
     async def add_faculties(self, request: Request) -> Response:
@@ -221,9 +211,18 @@ class _ImportPages:
         parsed_file, unknown_faculties = await run_in_threadpool(job.unknown_faculties.reparse_file)
         review = job.review and job.review._replace(notes=parsed_file.notes)
         new_job = ImportJob(
-            job.name, job.term, parsed_file, review=review, unknown_faculties=unknown_faculties, file=job.file
+            job.log,
+            self._config,
+            job.actor,
+            job.term,
+            parsed_file,
+            job.options,
+            job.whole_term,
+            name=job.name,
+            review=review,
+            unknown_faculties=unknown_faculties,
+            file=job.file,
         )
-        new_job.whole_term, new_job.options = job.whole_term, job.options
         return await self._start_preview(request, new_job)
 
     async def show_preview(self, request: Request) -> Response:
@@ -256,7 +255,8 @@ class _ImportPages:
         return await get_site_context(request).page_workers.render_in_worker(partial(self._render_import, request, job))
 
     def _faculty_choices(self, request: Request) -> dict[int, str]:
-        return ordered_faculties(requestable_faculties(self._config, current_user(request)), self._follower.history)
+        faculties = requestable_faculties(self._config, actor_of(current_user(request)))
+        return ordered_faculties(faculties, self._follower.history)
 
     def _render_import(self, request: Request, job: ImportJob) -> Response:
         """Render an import: its progress, its preview, or its results once sending has ended."""
@@ -303,19 +303,19 @@ class _ImportPages:
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
         is_interrupted |= job.error_code is not None  # it can continue only as a new import
         if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person)):
-            await self._refresh_preview(job, person)
+            await job.refresh_preview(person.actor)
         elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
             await self._send_unless_outdated(request, job, person)
         return RedirectResponse(request.url.path, 303)
 
     async def _send_unless_outdated(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
         if job.awaits_choices:  # a script may send without the page's questions
-            await self._refresh_preview(job, person)
+            await job.refresh_preview(person.actor)
             await job.wait_for_preview()
             if job.planning_progress is not None or job.submission is not None or job.exceeded_limit is not None:
                 return
         if self._is_preview_outdated(job, person):
-            await self._refresh_preview(job, person)
+            await job.refresh_preview(person.actor)
             job.was_outdated = True
         else:
             await self._start_sending(request, job, person)
@@ -326,38 +326,26 @@ class _ImportPages:
         if (
             preview is None
             or not (preview.changed_rows or preview.withdrawn_bookings)
-            or not may_change_existing_requests(person, preview)
+            or not may_change_bookings(person.actor, preview)
         ):
             return False
         if job.options.by_faculty != (operator_principal(person) is None):
             return True
         return job.submission is None and bool(sections_corrected_since_preview(self._follower.history, preview))
 
-    async def _refresh_preview(self, job: ImportJob, person: SignedInUser | None) -> None:
-        job.options = job.options._replace(by_faculty=operator_principal(person) is None)
-        job.context = job.context._replace(faculty_ids=changeable_faculties(self._config, person))
-        await job.refresh_preview(self._config, self._follower.history, _preview_timeout_s(job))
-
     async def _start_sending(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
-        preview, operator = job.preview, operator_principal(person)
-        if preview is not None and (
-            (preview.moves and operator is None) or not may_change_existing_requests(person, preview)
-        ):
-            raise HTTPException(403)
+        try:
+            if job.preview is not None:
+                require_permission(person.actor, job.preview)
+        except Forbidden:
+            raise HTTPException(403) from None
         PageAction(request, "sent a list of requests", term=job.term, requests=len(job.requests)).record()
-        if job.submission is None:
-            own_sender = sender_for_user(self._config, self._follower, person)
-            target = ImportTarget(
-                self._config, ClusterOptions(self._directory), job.term, job.options.since, own_sender
-            )
-            job.submission = BulkSubmission(
-                job.requests, target, preview, operator=operator, answers=job.parsed_file.answers_to_save
-            )
+        job.actor = person.actor
+        submission = job.submission or job.prepare_submission(sender_for_user(self._config, self._follower, person))
         job.is_sending, job.error, job.refusal, job.mismatches, job.was_outdated = True, None, None, [], False
-        sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
         store = FileStore(self._directory)
         await job.store_file(store)
-        sending = threading.Thread(target=_send_import_job, args=(job, sender, store), daemon=True)
+        sending = threading.Thread(target=_send_import_job, args=(job, submission, store), daemon=True)
         sending.start()
         await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
 
@@ -412,18 +400,13 @@ def _read_plan_options(
     return options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
 
 
-def _preview_timeout_s(job: ImportJob) -> float:
-    """Return how long to wait for a preview before responding. Only the page for sections can show progress."""
-    return PLANNING_PATIENCE_S if job.parsed_file.has_hours else PREVIEW_WAIT_S
-
-
-def _send_import_job(job: ImportJob, sender: ImportSender, store: FileStore) -> None:
+def _send_import_job(job: ImportJob, submission: BulkSubmission, store: FileStore) -> None:
     """Submit an import's requests in a background thread. Errors are stored in the job."""
     try:
-        sender.run(is_unattended=False)
+        job.send(submission, is_unattended=False)
     except ImportRefused as error:
-        job.error, job.error_code = str(error), error.response.code
-    except (EsError, OSError, CommandExit) as error:
+        job.error, job.error_code = str(error), error.code
+    except (EsError, OSError, OperationError) as error:
         job.error = str(error)
     finally:
         if job.stored_key and job.submission is not None and job.submission.import_id:

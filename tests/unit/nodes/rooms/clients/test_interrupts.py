@@ -5,7 +5,8 @@ from __future__ import annotations
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+import threading
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -36,10 +37,6 @@ def ask_a_faculty(context: Context) -> None:
     )
 
 
-def ask_a_server(context: Context) -> None:
-    ask_servers({"a": CLOSED_ENDPOINT}, ReleaseRequest("t1", 3, "gotera"), LONG_US, context=context, security=OPEN)
-
-
 @pytest.fixture(params=SIGNALS)
 def signal_number(request: pytest.FixtureRequest) -> Iterator[signal.Signals]:
     """A signal whose handler raises KeyboardInterrupt."""
@@ -48,10 +45,9 @@ def signal_number(request: pytest.FixtureRequest) -> Iterator[signal.Signals]:
     signal.signal(request.param, old_handler)
 
 
-@pytest.mark.parametrize("send_request", [ask_a_faculty, ask_a_server])
 @pytest.mark.parametrize("phase", ["opened", "closed"])
 def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
-    send_request: Callable[[Context], None], phase: str, signal_number: signal.Signals, monkeypatch: pytest.MonkeyPatch
+    phase: str, signal_number: signal.Signals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps: list[str] = []
     real_open, real_close = sockets.connect_monitored_req, zmq.Socket.close
@@ -72,9 +68,28 @@ def test_interrupt_is_deferred_until_a_connection_is_fully_opened_or_closed(
     monkeypatch.setattr(zmq.Socket, "close", interrupted_close)
     context = sockets.context()
     with pytest.raises(KeyboardInterrupt), defer_interrupts():
-        send_request(context)
+        ask_a_faculty(context)
     context.term()
     assert steps == ["opened", "closed", "closed"]  # the socket and its monitor
+
+
+def test_interrupted_request_to_the_servers_leaves_no_socket_open(signal_number, monkeypatch) -> None:
+    real_open = sockets.connect_monitored_dealer
+
+    def interrupted_open(*args: Any) -> Any:
+        assert signal_number in signal.pthread_sigmask(signal.SIG_BLOCK, ()), "this thread must leave signals alone"
+        if not opened:
+            signal.pthread_kill(threading.main_thread().ident, signal_number)
+        opened.append(real_open(*args))
+        return opened[-1]
+
+    opened: list[tuple[Socket, Socket]] = []
+    monkeypatch.setattr(sockets, "connect_monitored_dealer", interrupted_open)
+    context = sockets.context()
+    with pytest.raises(KeyboardInterrupt), defer_interrupts():
+        ask_servers({"a": CLOSED_ENDPOINT}, ReleaseRequest("t1", 3, "gotera"), LONG_US, context=context, security=OPEN)
+    assert [socket.closed for socket in opened[0]] == [True, True]
+    context.term()
 
 
 def test_signal_mask_is_restored_after_the_block(signal_number: signal.Signals) -> None:

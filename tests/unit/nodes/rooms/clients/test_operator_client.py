@@ -13,6 +13,7 @@ from unittest.mock import patch
 import pytest
 import zmq
 
+from nodes.config.cluster import TimingConfig
 from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.rooms import principals, wire
@@ -95,8 +96,9 @@ def test_request_is_retried_until_the_primary_answers(context: Context, leader: 
 
 
 def test_backup_is_asked_again_without_waiting_for_an_unresponsive_server(context, monkeypatch) -> None:
-    # There is time for only one round.
-    monkeypatch.setattr("nodes.rooms.clients.operator_client.ROUND_US", 20_000_000)
+    # The unresponsive server's attempt does not time out.
+    patient_timing = TimingConfig(retry_ms=60_000, answer_ms=120_000)
+    monkeypatch.setattr("nodes.rooms.clients.operator_client.TimingConfig", lambda: patient_timing)
     not_active = BACKUP._replace(transaction_id="q1")
     with servers(a=[None], b=[not_active, not_active, CLOSED]) as endpoints:
         reply = ask(context, endpoints, CLOSE, 39_000_000)
@@ -129,6 +131,7 @@ def test_a_final_refusal_is_returned_and_not_retried(context: Context, code: str
     assert reply.answer == refusal
 
 
+@pytest.mark.slow
 def test_refusal_is_returned_if_every_server_refuses_every_attempt(context: Context) -> None:
     with servers(a=[BACKUP], b=[BUSY]) as endpoints:
         reply = ask(context, endpoints, RELEASE, SHORT_US)
@@ -144,6 +147,7 @@ def test_outcome_is_unknown_if_one_server_never_answers(context: Context, non_an
     assert isinstance(reply, NoReply)
 
 
+@pytest.mark.slow
 def test_no_attempt_is_sent_without_enough_time_for_an_answer(context: Context) -> None:
     """An unanswered last attempt would turn a definite refusal into an unknown outcome."""
     with servers(a=[BACKUP, None]) as endpoints:
@@ -152,6 +156,7 @@ def test_no_attempt_is_sent_without_enough_time_for_an_answer(context: Context) 
     assert reply.answer == BACKUP
 
 
+@pytest.mark.slow
 def test_outcome_is_unknown_if_a_single_attempt_went_unanswered(context: Context) -> None:
     """The unanswered attempt may have been executed, whatever later attempts return."""
     with servers(a=[BACKUP], b=[b"", BACKUP]) as endpoints:
@@ -265,6 +270,7 @@ def test_server_that_admits_the_key_is_retried_although_another_refuses_it(conte
     assert reply.answer == RELEASED
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_error_names_the_refusing_server_if_the_admitting_one_is_not_primary(context: Context, tmp_path: Path) -> None:
     with guarded_servers(tmp_path, "b", a=[RELEASED], b=[BACKUP]) as running_servers:
@@ -338,7 +344,7 @@ def test_refusal_by_an_older_primary_names_the_cause(context: Context) -> None:
 
 def test_refused_request_is_repeated_on_the_same_connection(context) -> None:
     with (
-        patch.object(sockets, "connect_monitored_req", wraps=sockets.connect_monitored_req) as connect,
+        patch.object(sockets, "connect_monitored_dealer", wraps=sockets.connect_monitored_dealer) as connect,
         servers(a=[BACKUP] * 5 + [RELEASED]) as endpoints,
     ):
         assert ask(context, endpoints, RELEASE, LONG_US).answer == RELEASED

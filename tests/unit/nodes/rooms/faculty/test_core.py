@@ -368,6 +368,16 @@ def test_busy_reply_is_forwarded_to_the_program_if_every_attempt_was_busy(facult
     assert only(effects, RecordLatency)[-1] == latency("program", 0, 0, "UNAVAILABLE", "BUSY")
 
 
+def test_request_with_a_revoked_key_is_retried_until_the_deadline(faculty: Faculty) -> None:
+    faculty.ask()
+    effects = [SubmitToServer("t1", "a", RESERVE)]
+    while not answers(effects):
+        if only(effects, SubmitToServer):
+            assert faculty.receive(Res("t1", "UNAVAILABLE", "KEY_REVOKED")) == []
+        effects = faculty.advance(50)
+    assert answers(effects) == [("r1", "UNAVAILABLE", "KEY_REVOKED")]
+
+
 def test_busy_reply_after_an_unanswered_attempt_is_not_forwarded_to_the_program(faculty: Faculty) -> None:
     faculty.ask()
     faculty.advance(RETRY_MS)

@@ -5,10 +5,14 @@ from __future__ import annotations
 from prometheus_client import CollectorRegistry, generate_latest
 
 from es.replication.clock_reading import ClockReading
+from nodes.process.loop import read_clock
+from nodes.replication.recent_failovers import EXPORTED_FOR_US, FAILOVERS_MAX
 from nodes.rooms.faculty.core import FacultyCore, FacultySettings
+from nodes.rooms.faculty.effects import RecordLatency
 from nodes.rooms.faculty.metrics import FacultyMetrics
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import ProgramRequest
+from projections.rooms.domain.attribution import Attribution
 
 
 def test_every_label_value_is_exported_from_the_start_and_histograms_accumulate() -> None:
@@ -54,3 +58,40 @@ def test_every_label_value_is_exported_from_the_start_and_histograms_accumulate(
     assert value("aulario_outage_seconds_bucket", phase="without_server", le="0.6") == 1
     assert value("aulario_outage_seconds_count", phase="first_result") == 0
     assert b"aulario_request_seconds" in generate_latest(registry)
+
+
+def build_faculty() -> tuple[FacultyCore, FacultyMetrics]:
+    core = FacultyCore(FacultySettings(3, "Ingeniería", "2025-2", {}, 1, 1, 1), ProgramRegistry(), lambda: "t")
+    return core, FacultyMetrics(core, 3, "async", ())
+
+
+def samples(metrics: FacultyMetrics, name: str) -> dict[str | None, float]:
+    found = (sample for family in metrics.collect() for sample in family.samples if sample.name == name)
+    return {sample.labels.get("epoch"): sample.value for sample in found}
+
+
+def test_rows_of_an_import_are_not_interactive_writes() -> None:
+    core, metrics = build_faculty()
+    for attribution in (None, Attribution(import_id="list"), Attribution(import_id="list")):
+        core.on_request("route", ProgramRequest("Algebra", 1, 0, attribution=attribution), ClockReading(0, 0))
+        [latency] = [effect for effect in core.fail_in_flight(ClockReading(5, 5)) if isinstance(effect, RecordLatency)]
+        metrics.observe_answer(latency)
+    assert samples(metrics, "aulario_interactive_write_seconds_count") == {None: 1}
+
+
+def test_failover_wait_is_the_longest_of_the_requests_that_were_pending() -> None:
+    _, metrics = build_faculty()
+    changed_us = read_clock().boot_us
+    metrics.on_primary_changed(4, changed_us)
+    for began_us, wait_us in ((-80_000, 90_000), (-5_000, 20_000), (1_000, 700_000)):
+        metrics.observe_answer(RecordLatency("program", wait_us, "t", 1, changed_us + began_us + wait_us))
+    assert samples(metrics, "aulario_failover_wait_seconds") == {"4": 0.09}
+
+
+def test_failover_waits_are_bounded_in_number_and_age() -> None:
+    _, metrics = build_faculty()
+    now_us = read_clock().boot_us
+    for epoch, ended_us in enumerate([*[now_us] * FAILOVERS_MAX, now_us - EXPORTED_FOR_US]):
+        metrics.on_primary_changed(epoch, ended_us)
+        metrics.observe_answer(RecordLatency("program", 1_000, "t", 1, ended_us))
+    assert list(samples(metrics, "aulario_failover_wait_seconds")) == [str(epoch) for epoch in range(1, FAILOVERS_MAX)]

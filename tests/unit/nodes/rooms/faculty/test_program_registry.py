@@ -14,7 +14,7 @@ from nodes.replication.datadir import create_data_directories
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
 from ops.config.directory import prepare_cluster
-from ops.terminal.exit_codes import INTEGRITY, error_message_and_exit_code
+from ops.errors import INTEGRITY, classify_error
 from projections.rooms.domain.limits import ID_MAX
 from tests.unit.ops.command import REPOSITORY
 
@@ -109,7 +109,7 @@ def test_damaged_registry_is_an_integrity_error_that_names_the_file(tmp_path: Pa
     (tmp_path / FILE_NAME).write_bytes(content if isinstance(content, bytes) else content.encode())
     with pytest.raises(RegistryDamaged, match=FILE_NAME) as raised:
         program_registry.load(tmp_path)
-    assert error_message_and_exit_code(raised.value) == (str(raised.value), INTEGRITY)
+    assert classify_error(raised.value) == (str(raised.value), INTEGRITY)
 
 
 def test_full_disk_error_names_the_registry_file(tmp_path: Path) -> None:

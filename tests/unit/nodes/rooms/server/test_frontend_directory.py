@@ -7,6 +7,7 @@ import json
 import pytest
 
 from nodes.rooms import wire
+from nodes.rooms.permissions import is_refused_by_log
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import (
     CloseRequest,
@@ -22,6 +23,7 @@ from ops.lab.sim.small_rooms_config import CATALOG
 from projections.rooms.commands import Amendment, Answer, Change
 from projections.rooms.directory.events import DirectoryActivated, FormatLevelRaised, GrantCreated, ImportStarted
 from projections.rooms.directory.grants import TOKEN
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.nodes.rooms.server.simulated_frontend import LIB, SOL, SimulatedFrontend, msgpack
@@ -163,3 +165,11 @@ def test_malformed_grant_is_refused(fields, reason):
     message["cambio"]["concesion"] |= fields
     [invalid] = wire.decode_requests(json.dumps(message).encode()).messages
     assert reason in invalid.as_res().reason
+
+
+@pytest.mark.parametrize(("level", "expected"), [(3, []), (4, ["operator:ana", "faculty:3"])])
+def test_log_revokes_only_operators_and_faculties_keys_from_the_fourth_level(level, expected):
+    owners, directory = ["operator:ana", "faculty:3", "web:a", "server:a"], Directory()
+    directory.format_level, directory.revoked_keys = level, {(owner, "old") for owner in owners}
+    assert [owner for owner in owners if is_refused_by_log(directory, principal(owner), "old")] == expected
+    assert not is_refused_by_log(directory, principal("operator:ana"), "new")

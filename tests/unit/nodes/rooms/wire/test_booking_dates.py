@@ -53,6 +53,7 @@ EXACT_AMENDMENT = Amendment(
 CLEARING_AMENDMENT = Amendment(
     1, "t1", **{name: getattr(Requirements(), name) for name in Amendment._fields[2:] if name in Requirements._fields}
 )
+LATER_TAGS = {"accounts": "COR3", "assignments": "COR4"}
 RELEASE = ReleaseRequest("t1", 1, "leak")
 CORRECTION = PlacementsRequest("c1", "spring", "leak")
 ACCEPTED = Res("t1", "ACCEPTED", classrooms=("A1",), receipt=RECEIPT)
@@ -161,7 +162,7 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
         (CORRECTION._replace(dismisses=((1, "t1"),)), "COR2"),
         (amending(cancels=True), "COR2"),
         *(
-            (amending(**{name: getattr(CLEARING_AMENDMENT, name)}), "COR3" if name == "accounts" else "COR2")
+            (amending(**{name: getattr(CLEARING_AMENDMENT, name)}), LATER_TAGS.get(name, "COR2"))
             for name in Amendment._fields[5:]
             if name in Requirements._fields
         ),

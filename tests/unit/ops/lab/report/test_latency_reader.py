@@ -11,10 +11,10 @@ import pytest
 
 from nodes.config.cluster import single_host_config
 from nodes.replication.datadir import create_data_directories
+from ops.errors import UNREACHABLE, OperationError
 from ops.lab.report import workloads
 from ops.lab.report.latency_reader import longest_log_directory
 from ops.lab.report.runner import _check_latency_table_complete
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 
 def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> None:
@@ -24,9 +24,9 @@ def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> No
     shutil.rmtree(a)
     assert longest_log_directory(config) == b
     shutil.rmtree(b)
-    with pytest.raises(CommandExit) as raised:
+    with pytest.raises(OperationError) as raised:
         longest_log_directory(config)
-    assert raised.value.exit_code == UNREACHABLE
+    assert raised.value.kind == UNREACHABLE
 
 
 @pytest.mark.parametrize(("status", "is_met"), [("ACCEPTED", True), ("DENIED", True), ("UNKNOWN", False)])

@@ -7,6 +7,8 @@ import msgspec
 import pytest
 
 from nodes.config.cluster import single_host_config
+from nodes.rooms.principals import principal
+from ops.cluster.grants.model import TOKEN, AccessGrant
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.meetings import CalendarQuery, MeetingQuery, get_calendar, list_meetings
@@ -14,24 +16,22 @@ from ops.web.api.reading.requests import RequestFilters, list_requests
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
 from ops.web.live.log_follower import LogFollower
 from projections.rooms.commands import CloseTerm
-from projections.rooms.directory.grants import TOKEN
 from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, Campus
-from tests.unit.rooms.directory.office import grant
 
 
 @pytest.fixture
-def get(tmp_path, monkeypatch):
-    """Call a route of a cluster whose term is over and closed."""
+def get(request, tmp_path, monkeypatch):
+    """Call a route of a cluster whose term is closed: by default, after its last day."""
     monkeypatch.setenv("AULARIO_NOW", "2027-02-01")
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
-    campus.set_log_time("2027-01-15")
+    campus.set_log_time(getattr(request, "param", "2027-01-15"))
     campus.do(CloseTerm(TERM, ANA))
     config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
     api = ApiContext(config, tmp_path, LogFollower(config))
     for batch in campus.batches:
         api.history.apply(batch)
-    token = grant("reader", "auditor:local", kind=TOKEN)
+    token = AccessGrant(TOKEN, "", "reader", 0, keys={principal("auditor:local"): ""})
     return lambda handler, parameters: asyncio.run(handler(Call(api, None, token), parameters))
 
 
@@ -42,6 +42,14 @@ def test_rooms_of_a_closed_term_name_the_event_with_their_last_state(get):
     assert [room.state for room in last_open.rooms] == ["shared"]
     assert last_open.seq == closed.seq - 1
     assert set(msgspec.to_builtins(last_open)) == {"term", "seq", "rooms"}
+
+
+@pytest.mark.parametrize("get", ["2026-10-01"], indirect=True)
+def test_closing_a_term_early_drops_its_later_meetings_only_from_then_on(get):
+    closed = get(list_meetings, MeetingQuery(term=TERM, whole_term=True))
+    assert [bool(meeting.dates) for meeting in closed.meetings] == [True, True]
+    still_open = get(list_meetings, MeetingQuery(term=TERM, whole_term=True, as_of=closed.seq - 1))
+    assert [meeting.dates for meeting in still_open.meetings] == [None, None]
 
 
 def test_other_routes_show_the_last_allocations_of_a_closed_term(get):

@@ -6,7 +6,9 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from nodes.config.cluster import single_host_config
-from ops.terminal import time_zone
+from nodes.rooms.principals import principal
+from ops.cluster.grants.model import TOKEN, AccessGrant
+from ops.config import time_zone
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.reading.door_sign import DayQuery, get_day
 from ops.web.api.reading.rooms import RoomQuery, list_rooms
@@ -14,6 +16,7 @@ from ops.web.live.log_follower import LogFollower
 from tests.unit.rooms.decisions.test_dates import MO_WE, TERM, Campus
 
 ZONE = ZoneInfo("America/New_York")
+AUDITOR = AccessGrant(TOKEN, "", "sign", 0, keys={principal("auditor:sign"): ""})
 
 
 @pytest.fixture
@@ -34,7 +37,7 @@ def call_at(campus, tmp_path, monkeypatch):
             if batch.first_seq > api.history.seq:
                 api.history.apply(batch)
         monkeypatch.setenv("AULARIO_NOW", moment)
-        return asyncio.run(handler(Call(api, None, None), parameters))
+        return asyncio.run(handler(Call(api, None, AUDITOR), parameters))
 
     return call_at
 

@@ -1,6 +1,7 @@
 import pytest
 
-from ops.web.api.endpoints import Endpoint, Input
+from ops.services.json_types import Input
+from ops.web.api.endpoints import Endpoint
 from ops.web.api.problems import ApiError
 from ops.web.api.validation import parse_body
 

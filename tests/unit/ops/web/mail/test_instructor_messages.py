@@ -15,7 +15,7 @@ from projections.rooms.commands import (
     SetTermDates,
     SetTermRules,
 )
-from projections.rooms.directory.events import PersonRemoved, RolesAssigned
+from projections.rooms.directory.events import FormatLevelRaised, PersonRemoved, RolesAssigned
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
@@ -65,8 +65,6 @@ def test_closed_room_gives_each_instructor_one_message(campus):
 
 
 def test_only_changed_meetings_are_news(campus):
-    campus.correct(amendments=(Amendment(1, "Calculus", accounts=(EVA,)),))
-    assert campus.mail() == {}
     campus.correct(amendments=(Amendment(1, "Calculus", 30, details=(("note", "a"),)),))
     assert mail_of(campus) == {}
     campus.correct(amendments=(Amendment(1, "Calculus", details=(("note", "secret"),)),), reason="a secret")
@@ -74,9 +72,20 @@ def test_only_changed_meetings_are_news(campus):
     assert "secret" not in mail_of(campus)[EVA].body
 
 
+def test_both_instructors_hear_of_a_handover_but_not_its_reason(campus):
+    campus.change(FormatLevelRaised(4))
+    campus.correct(amendments=(Amendment(1, "Physics", accounts=(TOM,)),), first="2026-12-07", reason="a secret")
+    mail = mail_of(campus)
+    assert [draft.subject for draft in mail.values()] == ["Your teaching has changed: Physics"] * 2
+    when, contact = "Mon 10:00–12:00, December 7 to 14 (term 2026-2)", "If this is a problem, contact Science."
+    assert lines_of(mail[EVA]) == ["Physics", f"You no longer teach: {when}", contact]
+    assert lines_of(mail[TOM]) == ["Physics", f"You now teach: {when}", "Where: Ceiba", contact]
+
+
 def test_former_and_removed_instructors_get_nothing(campus):
-    campus.move()
     campus.correct(amendments=(Amendment(1, "Calculus", accounts=(EVA,)),))
+    assert list(mail_of(campus)) == [TOM]
+    campus.move()
     assert campus.change(PersonRemoved(EVA), actor=OPERATOR) == "ACCEPTED"
     assert mail_of(campus) == {}
 

@@ -118,6 +118,31 @@ def test_refusals_and_lost_connections_fail_the_command(send):
     assert "Connection refused); check mail.relay" in send(server.settings())[1]
 
 
+@pytest.mark.parametrize(
+    ("host", "name"),
+    [("rooms.example.edu:9680", "rooms.example.edu"), ("10.0.0.11", "example.edu"), ("localhost", "example.edu")],
+)
+def test_greeting_names_the_site_or_else_the_senders_domain(send, host, name):
+    with mail_server() as server:
+        assert send(server.settings().replace("rooms.example.edu", host))[0] == 0
+    assert server.messages[0].greeting == name
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_error_quotes_a_refused_greeting(send, tmp_path, monkeypatch, is_encrypted):
+    async def refuse(_handler, smtp, session, _envelope, name, replies):
+        session.host_name = name
+        if is_encrypted and session.ssl is None:
+            return replies
+        await smtp.push("421 4.7.0 Closing connection")
+        smtp.transport.close()
+        return []
+
+    monkeypatch.setattr(MailServer, "handle_EHLO", refuse, raising=False)
+    with mail_server(tls_context=server_context(tmp_path)) as server:
+        assert "answered '421 4.7.0 Closing connection'" in send(server.settings(CA, security="starttls"))[1]
+
+
 def test_missing_table_unknown_faculty_and_bad_address_are_named(send):
     with mail_server() as server:
         assert "mail: is missing" in send("")[1]

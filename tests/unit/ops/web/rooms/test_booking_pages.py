@@ -8,11 +8,14 @@ from html import unescape
 import pytest
 
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.terminal.time_zone import now
+from ops.config.directory import config_in_force
+from ops.config.time_zone import now
+from ops.services.bookings.book import build_request
+from ops.services.plans import LoadedHistory
 from ops.text.translations import get_translations
 from ops.web.authentication import UserSessions
-from ops.web.rooms.views.booking_form import FIELDS, BookingForm
-from ops.web.rooms.views.booking_limits import BookingLimits
+from ops.web.views.booking_form import FIELDS, BookingForm
+from ops.web.views.booking_limits import BookingLimits
 from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -87,13 +90,16 @@ def test_form_suggests_the_nearest_times_if_no_room_is_free(campus, site):
         ("laborables", [f"03-{day:02}" for day in (9, 10, 11, 12, 15, 16, 17, 18, 19, 29, 30)]),
     ],
 )
-def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, repetition, days):
+def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, cluster, repetition, days):
     values = dict.fromkeys(FIELDS, "") | {"titulo": "Defense", "contacto": "Ana", "aula": "a3", "personas": "5"}
     values |= {"fecha": "2027-03-09", "desde": "23:00", "hasta": "00:00", "repetir": repetition, "ultimo": "2027-03-30"}
-    availability = Availability.of(RequestHistory.of(campus.batches), TERM)
-    form = BookingForm(values, 1, availability, BookingLimits(None, FACULTY_ROLE, now()), get_translations("en"))
+    history = RequestHistory.of(campus.batches)
+    availability = Availability.of(history, TERM)
+    form = BookingForm(
+        values | {"id": "event"}, 1, availability, BookingLimits(None, FACULTY_ROLE, now()), get_translations("en")
+    )
     assert not form.errors
-    request = form.request(TERM)
+    request, _ = build_request(LoadedHistory(history), config_in_force(cluster), form.to_booking(TERM))
     options = {"fit": request.fit, "planned": request.planned, "planned_only": request.planned_only}
     campus.reserve("event", request.classrooms, request.labs, term=TERM, accept=True, **options)
     assert campus.meetings("event") == [f"{day} 23:00 A3" for day in days]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ops.rooms.options.allocation_filter import AllocationFilter
+from ops.services.listings import AllocationFilter
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory

@@ -1,7 +1,7 @@
 """The order of faculties in lists and selects."""
 
 from ops.config.sample_faculties import sample_faculty_names
-from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.views.faculty_order import ordered_faculties
 from projections.rooms.history.store import RequestHistory
 
 SAMPLES = {faculty_id: sample_faculty_names()[faculty_id].name for faculty_id in (1, 2)} | {11: "Facultad 11"}

@@ -8,10 +8,10 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from nodes.imports.files.diagnostics import WARNINGS
-from nodes.imports.requests import read_requests
-from nodes.imports.rooms import read_rooms
 from ops.cluster.sign_in_codes import create_sign_in_code
+from ops.lists.files.diagnostics import WARNINGS
+from ops.lists.requests import read_requests
+from ops.lists.rooms import read_rooms
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages.administration.first_steps import TRIAL_REQUESTS_MAX
 from projections.rooms.commands import CloseTerm, OpenTerm

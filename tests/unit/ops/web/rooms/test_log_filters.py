@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 
-from ops.terminal.time_zone import local_datetime
+from ops.config.time_zone import local_datetime
 from projections.rooms.commands import Release
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401

@@ -26,6 +26,7 @@ from projections.rooms.commands import CorrectPlacements, SetTermDates
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.requests import search_bookings
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 
@@ -88,13 +89,13 @@ def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) ->
             before = len(driver.batches)
             driver.allocate("second", 1, 0)
             store(config, "b", driver.batches[2:])
-            await until(lambda: follower.requests.find_by_id("second"))
+            await until(lambda: follower.history.bookings_with_id("second"))
             store(config, "a", driver.batches[before:])
             await until(lambda: follower.freshness().seq == driver.batches[-1].last_seq)
-            assert [lifecycle.transaction_id for lifecycle in follower.requests.search()] == ["second", "first"]
+            assert [lifecycle.transaction_id for lifecycle in search_bookings(follower.history)] == ["second", "first"]
             assert follower.freshness()[2:] == (driver.batches[-1].last_seq,) * 2 + (None, {})
             assert changes[-1].terms == {"2025-2"}
-            assert follower.requests.find_by_id("second")[0].number in changes[-1].requests
+            assert follower.history.bookings_with_id("second")[0].number in changes[-1].requests
             assert await follower.batch_hash_at(driver.batches[-1].last_seq) == driver.batches[-1].hash.hex()
             assert await follower.batch_hash_at(driver.batches[-1].last_seq + 1) is None
 
@@ -114,11 +115,11 @@ def test_a_receipt_makes_its_event_readable_before_the_commit_point_is_stored(co
     async def test() -> None:
         async with following(config) as (follower, _):
             await until(lambda: follower.freshness().is_live)
-            assert not follower.requests.find_by_id("confirmed")
+            assert not follower.history.bookings_with_id("confirmed")
             follower.record_receipt(Receipt(confirmed.epoch, confirmed.last_seq, confirmed.hash.hex(), copies=2))
             follower.record_receipt(Receipt(confirmed.epoch, 1, driver.batches[0].hash.hex(), copies=2))  # of a retry
             async with asyncio.timeout(WITHIN_S):
-                while not follower.requests.find_by_id("confirmed"):
+                while not follower.history.bookings_with_id("confirmed"):
                     await follower.wait_for_seq(confirmed.last_seq)
             assert follower.history.seq == confirmed.last_seq
 
@@ -178,12 +179,12 @@ def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None
 
     async def test() -> None:
         async with following(config) as (follower, changes):
-            assert follower.requests.find_by_id("first")
+            assert follower.history.bookings_with_id("first")
             before = len(driver.batches)
             driver.allocate("second", 1, 0)
             store(config, "a", driver.batches[before:])
-            await until(lambda: follower.requests.find_by_id("second"))
-            assert changes[0].requests == {follower.requests.find_by_id("second")[0].number}
+            await until(lambda: follower.history.bookings_with_id("second"))
+            assert changes[0].requests == {follower.history.bookings_with_id("second")[0].number}
 
     asyncio.run(test())
 
@@ -206,7 +207,7 @@ def test_stopped_reader_is_not_live_and_killed_reader_is_restarted(config: Clust
             assert follower.freshness().errors_by_server == {}
             driver.allocate("second", 1, 0)
             store(config, "a", driver.batches[-2:])
-            await until(lambda: follower.requests.find_by_id("second"))
+            await until(lambda: follower.history.bookings_with_id("second"))
 
     asyncio.run(test())
 
@@ -222,7 +223,7 @@ def test_damaged_log_stops_only_its_own_reader(config: ClusterConfig) -> None:
         async with following(config) as (follower, _):
             await until(lambda: follower.freshness().is_live and "a" in follower.freshness().errors_by_server)
             assert "damaged" in follower.freshness().errors_by_server["a"]
-            assert len(follower.requests.search()) == 2
+            assert len(search_bookings(follower.history)) == 2
 
     asyncio.run(test())
 
@@ -241,7 +242,7 @@ def test_follower_reports_diverged_logs_and_keeps_the_events_of_the_first(config
                 batch == other_batch for batch, other_batch in zip(driver.batches, other.batches, strict=False)
             ].index(False)
             assert follower.freshness().divergence_seq == other.batches[first_difference].first_seq
-            assert [lifecycle.transaction_id for lifecycle in follower.requests.search()] == ["second", "first"]
+            assert [lifecycle.transaction_id for lifecycle in search_bookings(follower.history)] == ["second", "first"]
 
     asyncio.run(test())
 

@@ -7,12 +7,12 @@ import re
 
 import pytest
 
-from ops.log.event_summaries import event_row
-from ops.rooms.bookings.explain import _explanation_json_fields, _explanation_lines, _find_and_explain
-from ops.rooms.listings.allocation_output import print_allocations, print_changes
-from ops.rooms.options.allocation_filter import AllocationFilter
-from ops.terminal.exit_codes import CommandExit
-from ops.terminal.time_zone import today
+from ops.commands.log.event_summaries import event_row
+from ops.commands.rooms.bookings.explain import _explanation_json_fields, _explanation_lines, _find_and_explain
+from ops.commands.rooms.listings.allocation_output import print_allocations, print_changes
+from ops.config.time_zone import today
+from ops.errors import OperationError
+from ops.services.listings import AllocationFilter
 from projections.rooms.commands import Release
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, PROXY, TOKEN, Attribution
 from projections.rooms.domain.meeting_times import parse_meeting_times
@@ -119,7 +119,7 @@ def test_listings_name_and_select_people(campus, capsys):
     print_changes(history, list(selected._replace(include_ended=False).select_changes(history, 0)), "json")
     [change] = map(json.loads, capsys.readouterr().out.splitlines())
     assert (change["change"], change["changed_by_person"]) == ("moved", "Olga Núñez")
-    with pytest.raises(CommandExit, match="names no person or token Olga"):
+    with pytest.raises(OperationError, match="names no person or token Olga"):
         selected._replace(person="Olga").check(history)
 
 

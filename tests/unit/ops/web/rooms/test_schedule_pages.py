@@ -10,7 +10,7 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 
 from ops.cluster.sign_in_codes import create_sign_in_code
-from ops.services.correction_effects import build_exact_amendment
+from ops.services.bookings.correction_effects import build_exact_amendment
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages.schedules import day as day_module
 from projections.rooms.commands import CloseTerm, PlacementChange, Release

@@ -1,0 +1,243 @@
+"""Internal: send a client's calls to the HTTP API, and repeat them at the next address after a temporary failure."""
+
+import dataclasses
+import socket
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing, suppress
+from datetime import UTC, datetime, tzinfo
+from functools import cache
+from itertools import count
+from typing import Any, Final
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+import httpx2
+import msgspec
+
+from aulario._library.addresses import Addresses
+from aulario._library.channel import OUTAGE_S, encode_arguments
+from aulario._library.errors import Error, InvalidArgument, LogUnavailable, PositionNotInLog, Refused, Unavailable
+from aulario._library.results import RESULT_TYPES, Event
+
+CONNECT_S: Final = 3.0
+ATTEMPT_S: Final = 25.0
+"""How long to wait for a response before trying the next address. A web interface responds within 20 seconds."""
+
+PAUSE_MAX_S: Final = 1.0
+POLL_WAIT_S: Final = 15
+PAGE_EVENTS: Final = 5_000
+
+_KEEPALIVE: Final = {"TCP_KEEPIDLE": 3, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 6_000}
+"""A lost machine sends no reset. With these options, a connection to it fails after six seconds."""
+
+_SOCKET_OPTIONS: Final = [
+    (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
+    *(
+        (socket.IPPROTO_TCP, getattr(socket, name), value)
+        for name, value in _KEEPALIVE.items()
+        if hasattr(socket, name)
+    ),
+]
+
+
+@dataclasses.dataclass
+class _Failure:
+    """Why an attempt got no definite result. A temporary failure may end, and a final one holds at every address."""
+
+    reason: str
+    error: Callable[[str], Error] = Unavailable
+    is_temporary: bool = False
+    is_final: bool = False
+    may_have_arrived: bool = False
+    is_in_progress: bool = False
+    has_timed_out: bool = False
+
+
+class HttpChannel:
+    """A `Channel` to the web interfaces. It returns times in `zone`."""
+
+    def __init__(self, addresses: Addresses, zone: tzinfo = UTC) -> None:
+        # One connection, so that `interrupt` knows its socket. It expires before a web interface would close it.
+        limits = httpx2.Limits(max_connections=1, keepalive_expiry=2)
+        transport = httpx2.HTTPTransport(
+            addresses.tls, limits=limits, proxy=addresses.proxy, socket_options=_SOCKET_OPTIONS
+        )
+        headers = {"Authorization": f"Bearer {addresses.token}", "Content-Type": "application/json"}
+        self._http = httpx2.Client(transport=transport, headers=headers, trust_env=False, follow_redirects=False)
+        self._addresses, self._zone = addresses, zone
+        self._socket: socket.socket | None = None
+        self.is_usable = True
+
+    def call(self, function: str, arguments: Mapping[str, object], timeout_s: float | None, is_write: bool) -> Any:
+        members = ",".join(f'"{name}":{value}' for name, value in encode_arguments(arguments).items())
+        body = f'{{"arguments":{{{members}}}}}'.encode()
+        value = self._request(f"client/{function}", body, {}, timeout_s, is_write=is_write)["result"]
+        if function in RESULT_TYPES:
+            value = msgspec.convert(value, RESULT_TYPES[function])
+            _move_to_zone(value, cache(lambda moment: moment.astimezone(self._zone)))
+        return value
+
+    def read_events(self, arguments: Mapping[str, Any]) -> Iterator[Event]:
+        timeout_s, follows, last_seq = arguments["timeout"], arguments["follow"], None
+        if arguments["types"] is not None:
+            self.call("check_events", arguments, timeout_s, is_write=False)
+        position = {name: arguments[name] for name in ("after", "hash") if arguments[name]}
+        while follows or last_seq is None or position["after"] < last_seq:
+            wait = {"wait": POLL_WAIT_S} if follows else {}
+            page = self._request("events", None, {**position, **wait, "limit": PAGE_EVENTS}, timeout_s, is_write=False)
+            last_seq = page["last"] if last_seq is None else last_seq
+            position["after"] = page["after"]
+            for fields in page["events"]:
+                if follows or fields["seq"] <= last_seq:
+                    position["hash"] = fields["hash"]
+                    logged_at = datetime.fromtimestamp(fields["ts"] / 1_000_000, self._zone)
+                    yield Event(time=logged_at, **{name: fields[name] for name in _EVENT_FIELDS})
+
+    def interrupt(self) -> None:
+        self.is_usable = False
+        if self._socket is not None:
+            with suppress(OSError):  # closing it would not wake its reader, and SSLSocket's method is not thread-safe
+                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        self.is_usable = False
+        self._http.close()
+
+    def _request(
+        self, path: str, body: bytes | None, query: dict[str, Any], timeout_s: float | None, *, is_write: bool
+    ) -> Any:
+        """Return the JSON of the first definite response."""
+        addresses, limit_s = self._addresses, OUTAGE_S if timeout_s is None else timeout_s
+        deadline_s, attempt_s = time.monotonic() + limit_s + query.get("wait", 0), ATTEMPT_S
+        index, may_have_arrived, failures = addresses.current, False, dict[str, _Failure]()
+        for attempt in count():
+            url = addresses.urls[index]
+            try:
+                outcome = self._attempt(url, path, body, query, min(attempt_s, deadline_s - time.monotonic()))
+            except Refused as refusal:
+                # An import has no id, so a refusal says nothing about the rows that an earlier attempt sent.
+                if not (is_write and may_have_arrived and path == "client/import_sections"):
+                    raise
+                outcome = _Failure(str(refusal), is_final=True)
+            if not isinstance(outcome, _Failure):
+                return outcome
+            failures[url], may_have_arrived = outcome, may_have_arrived or outcome.may_have_arrived
+            if outcome.is_final:
+                failures = {url: outcome}
+                break
+            if outcome.has_timed_out:
+                attempt_s *= 2  # the response may only be slow to compute
+            if query.pop("wait", 0):  # the timeout of a long poll starts with the outage
+                deadline_s = time.monotonic() + limit_s
+            if not outcome.is_in_progress:
+                addresses.current = index = (index + 1) % len(addresses.urls)
+            elif timeout_s is None:
+                deadline_s = time.monotonic() + limit_s
+            # Each address gets one attempt at once. After that, the pauses grow.
+            pause_s = 0 if len(failures) < len(set(addresses.urls)) else min(0.05 * (attempt + 1), PAUSE_MAX_S)
+            is_hopeless = pause_s and not any(failure.is_temporary for failure in failures.values())
+            if is_hopeless or not self.is_usable or time.monotonic() + pause_s >= deadline_s:
+                break
+            time.sleep(pause_s)
+        # An address that responded explains more than one that is down.
+        error = next((each.error for each in failures.values() if each.error is not Unavailable), Unavailable)
+        message = "; ".join(f"{url}: {failure.reason}" for url, failure in failures.items())
+        raise (Error if is_write and may_have_arrived else error)(message.replace(addresses.token, "TOKEN"))
+
+    def _attempt(self, url: str, path: str, body: bytes | None, query: dict[str, Any], within_s: float) -> Any:
+        """Return the response's JSON or a `_Failure`. Raises the Error of a definite refusal."""
+        within_s = max(within_s, 0.001)
+        try:
+            response = self._http.request(
+                "GET" if body is None else "PUT",
+                f"{url}/api/{path}",
+                content=body,
+                params=query,
+                timeout=httpx2.Timeout(within_s, connect=min(within_s, CONNECT_S)),
+                extensions={"trace": self._remember_socket},
+            )
+        except httpx2.RequestError as error:
+            if "CERTIFICATE_VERIFY_FAILED" in str(error):
+                return _Failure(f"the certificate is not trusted ({error}); for a private CA, pass its file as ca")
+            is_connected = not isinstance(error, httpx2.ConnectError | httpx2.ConnectTimeout | httpx2.ProxyError)
+            return _Failure(
+                f"{'no response' if is_connected else 'could not connect'} ({error or type(error).__name__})",
+                is_temporary=path != "client/open",  # `connect` reports a mistyped address at once
+                may_have_arrived=is_connected,
+                has_timed_out=isinstance(error, httpx2.ReadTimeout),
+            )
+        if "Aulario-Position" not in response.headers:
+            return _foreign_failure(response)
+        if "Aulario-Unconfirmed-Since" in response.headers and response.is_success and "wait" not in query:
+            return _Failure("its log may be outdated, because no primary responded", LogUnavailable, is_temporary=True)
+        content = msgspec.json.decode(response.content)
+        return content if response.is_success else _problem_failure(content)
+
+    def _remember_socket(self, step: str, details: Mapping[str, Any]) -> None:
+        if step.endswith((".connect_tcp.complete", ".start_tls.complete")):
+            self._socket = details["return_value"].get_extra_info("socket")
+            if not self.is_usable:
+                self.interrupt()
+
+
+_EVENT_FIELDS: Final = [field.name for field in dataclasses.fields(Event) if field.name != "time"]
+
+
+def fetch_time_zone(addresses: Addresses, timeout_s: float | None) -> tzinfo:
+    """Check the addresses and the token, and return the cluster's time zone."""
+    with closing(HttpChannel(addresses)) as channel:
+        name = channel.call("open", {}, timeout_s, is_write=False)["time_zone"]
+    try:
+        return ZoneInfo(name)
+    except (ZoneInfoNotFoundError, ValueError):  # neither the cluster nor its machine has a named zone
+        return UTC
+
+
+def _foreign_failure(response: httpx2.Response) -> _Failure:
+    """Explain a response that does not come from Aulario's API."""
+    status = f"HTTP {response.status_code}"
+    if response.status_code in (408, 429, 502, 503, 504):
+        return _Failure(f"{status} from a proxy or another server", is_temporary=True, may_have_arrived=True)
+    if response.is_redirect:
+        return _Failure(f"it redirects to {response.headers.get('location')}, but a token never follows a redirect")
+    if response.status_code == 413:
+        return _Failure(f"{status}: the call is too large for the proxy", InvalidArgument)
+    if response.content == b"Invalid host header":
+        return _Failure("Aulario does not accept this host name; add it to web.hosts in aulario.toml")
+    return _Failure(f"this is not Aulario's API ({status}); check the URL", may_have_arrived=response.is_server_error)
+
+
+def _problem_failure(problem: Mapping[str, Any]) -> _Failure:
+    """Explain a problem document, or raise the Error for it if it also settles the earlier attempts."""
+    detail, code = problem["detail"], problem["code"]
+    match problem["status"]:
+        case 401:
+            return _Failure("the token is wrong or was revoked; create one with `aulario web token new`", is_final=True)
+        case 403:
+            return _Failure(detail, lambda message: Refused(message, code), is_final=True)
+        case 404:
+            return _Failure("its release does not support this call; upgrade the cluster")
+        case 409:
+            raise PositionNotInLog(f"after: {detail}") if code == "OTHER_LOG" else Refused(detail, code or "")
+        case 413 | 422:
+            raise InvalidArgument(detail)
+        case 503:
+            reason = detail.removesuffix("; send the same request again")
+            is_in_progress = code == "IN_PROGRESS"
+            return _Failure(
+                reason, LogUnavailable, is_temporary=True, may_have_arrived=True, is_in_progress=is_in_progress
+            )
+    return _Failure(detail, Error, is_final=True, may_have_arrived=True)
+
+
+def _move_to_zone(value: Any, convert: Callable[[datetime], datetime]) -> None:
+    """Give the times in a new result the cluster's zone. JSON has only their offsets."""
+    if isinstance(value, list | tuple):
+        for item in value:
+            _move_to_zone(item, convert)
+    for name in getattr(value, "__dataclass_fields__", ()):
+        item = getattr(value, name)
+        if isinstance(item, datetime):
+            object.__setattr__(value, name, convert(item))
+        elif not isinstance(item, str):
+            _move_to_zone(item, convert)

@@ -1,0 +1,45 @@
+"""Build the state machine from a cluster's configuration."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+from zoneinfo import ZoneInfo
+
+from nodes.config.cluster import ClusterConfig, ConfigError
+from nodes.config.today import current_time
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+
+if TYPE_CHECKING:
+    from projections.rooms.machine import RoomsMachine
+from projections.rooms.domain.catalog import Catalog
+
+
+def create_machine(config: ClusterConfig, catalog: Catalog) -> RoomsMachine:
+    """Return an empty state machine whose new terms start with `catalog`. Raises ConfigError."""
+    from projections.rooms.domain.moment import date_of
+    from projections.rooms.machine import RoomsMachine
+
+    zone = None if config.time_zone is None else ZoneInfo(config.time_zone)
+    current_time(zone)  # report an invalid AULARIO_NOW at startup, not in the middle of a decision
+    local_time = partial(current_time, zone)  # not a lambda: the machine is pickled for the snapshot process
+    return RoomsMachine(
+        catalog,
+        hold_ms=config.timing.ack_timeout_ms,
+        terms=None if config.terms is None else frozenset(config.terms),
+        calendars=configured_calendars(config),
+        today=partial(date_of, local_time),
+        local_time=local_time,
+        time_in_zone=current_time,
+    )
+
+
+def configured_calendars(config: ClusterConfig) -> dict[str, TermCalendar]:
+    """Return the dates that terms get when they are opened, by term. Raises ConfigError."""
+    calendars = {}
+    for term, dates in config.dates.items():
+        try:
+            calendars[term] = TermCalendar.from_plain(*dates)
+        except InvalidDates as error:
+            raise ConfigError(f"dates.{term}", str(error)) from None
+    return calendars

@@ -1,0 +1,1 @@
+"""The commands of `aulario`, by group. A command parses its arguments, calls the layers below and prints."""

@@ -1,0 +1,1 @@
+"""Commands to back up and restore a cluster, and to replace a lost machine."""

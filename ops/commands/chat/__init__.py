@@ -1,0 +1,1 @@
+"""The `aulario chat` commands."""

@@ -1,0 +1,1 @@
+"""Commands to configure, run and inspect a cluster."""

@@ -1,0 +1,81 @@
+"""`aulario switchover`: hand the primary role over to another server."""
+
+from __future__ import annotations
+
+import os
+import re
+import signal
+import time
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from es.log.directory_lock import lock_holder_pid
+from ops.cluster.status_polling import fetch_cluster_status, in_sync_server_names
+from ops.commands.terminal.options import config_option, directory_option
+from ops.config.cluster_options import load_configuration
+from ops.errors import REFUSED, UNREACHABLE, OperationError
+
+WITHIN_S: Final = 5.0
+POLL_S: Final = 0.05
+AGAIN_S: Final = 2.5
+"""The interval at which the handover request is repeated.
+
+The primary ignores it if no other server may take over yet, for example because the witness has only just started.
+"""
+
+
+@click.command()
+@directory_option
+@config_option
+def switchover(directory: Path, config_file: Path | None) -> None:
+    """Make another server the primary without failing any request. Run this on the current primary's machine.
+
+    A primary that receives SIGTERM does the same before it exits.
+
+    \b
+    Example:
+      aulario switchover --dir cluster
+    """
+    config = load_configuration(directory, config_file)
+    cluster_status = fetch_cluster_status(config)
+    primary = _find_primary(cluster_status)
+    if primary is None:
+        raise OperationError("the cluster has no primary: see aulario status", UNREACHABLE)
+    name = primary["name"]
+    if "witness" in cluster_status and not cluster_status["witness"]["alive"]:
+        raise OperationError(
+            "the witness is not responding: start it, since no server can take over without it", UNREACHABLE
+        )
+    if len(in_sync_server_names(cluster_status, primary)) < 2:
+        raise OperationError(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
+    pid = lock_holder_pid(config.server(name).data)
+    if pid is None:
+        raise OperationError(
+            f"server {name} is not running here as this user: run this on its machine, as its user", REFUSED
+        )
+    if not _has_signal_handler(pid, signal.SIGUSR1):
+        raise OperationError(f"server {name} runs an older version that cannot hand over: restart it", REFUSED)
+    ask_s = time.monotonic()
+    deadline_s = ask_s + WITHIN_S
+    while (now_s := time.monotonic()) < deadline_s:
+        if now_s >= ask_s:
+            os.kill(pid, signal.SIGUSR1)
+            ask_s += AGAIN_S
+        successor = _find_primary(fetch_cluster_status(config))
+        if successor is not None and successor["name"] != name:
+            click.echo(f"server {successor['name']} is now the primary, in epoch {successor['epoch']}")
+            return
+        time.sleep(POLL_S)
+    raise OperationError(f"no other server took over within {WITHIN_S:g} s: see aulario status", UNREACHABLE)
+
+
+def _find_primary(cluster_status: dict[str, Any]) -> dict[str, Any] | None:
+    return next((server for server in cluster_status["servers"] if server["alive"] and server["active"]), None)
+
+
+def _has_signal_handler(pid: int, number: signal.Signals) -> bool:
+    """Return whether a process has a handler for a signal. Without one, the signal would kill it."""
+    caught = re.search(r"^SigCgt:\s*(\w+)$", Path(f"/proc/{pid}/status").read_text(), re.MULTILINE)
+    return caught is not None and bool(int(caught[1], 16) >> (number - 1) & 1)

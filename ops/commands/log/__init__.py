@@ -1,0 +1,1 @@
+"""Commands that read logs: show, follow, verify, audit."""

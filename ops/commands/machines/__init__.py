@@ -1,0 +1,1 @@
+"""Commands to set up a cluster on several machines."""

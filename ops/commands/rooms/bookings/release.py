@@ -1,0 +1,143 @@
+"""`aulario release`: release a booking's rooms, end its series, or cancel some of its meetings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import click
+
+from es.errors import LogError
+from nodes.rooms.principals import Principal
+from ops.commands.rooms.correction_submission import (
+    CorrectionDraft,
+    SubmissionOptions,
+    dry_run_option,
+    submit_correction,
+)
+from ops.commands.rooms.operator_requests import FACULTY_ID, as_option, principal_retry_option
+from ops.commands.rooms.options.correction_scope import ScopeOptions, scope_options
+from ops.commands.rooms.options.read_position import read_position_option, read_position_retry_option
+from ops.commands.terminal.abbreviations import expand_abbreviated_id, may_be_abbreviated
+from ops.commands.terminal.options import NAME, cluster_options
+from ops.commands.terminal.output import output_option
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.errors import REFUSED, OperationError
+from ops.log.log_source import LogOutdated
+from ops.services.bookings.release import BookingRelease, plan_release
+from ops.services.logged_settings import current_configuration
+from ops.services.plans import LoadedHistory, LocalHistory
+from ops.text.formatting import printable_text
+from ops.text.output_formats import JSON, TABLE
+from projections.rooms.commands import Release
+from projections.rooms.history.store import CONFIRMED, RELEASED, RequestHistory
+
+
+@click.command()
+@click.argument("transaction", type=NAME)
+@click.option(
+    "--faculty",
+    "faculty_id",
+    type=FACULTY_ID,
+    required=True,
+    metavar="ID",
+    help="The faculty that owns the transaction.",
+)
+@click.option("--room", type=NAME, help="Release only this room and keep the others.")
+@click.option("--term", type=NAME, help="With --room: the term (default: the transaction's).")
+@scope_options
+@click.option("--reason", type=NAME, required=True, help="The reason, which is recorded in the log.")
+@click.option("--transaction-id", "change_id", type=NAME, metavar="TX", help="Retry a cancellation with this id.")
+@read_position_option
+@dry_run_option
+@as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def release(
+    transaction: str,
+    faculty_id: int,
+    room: str | None,
+    term: str | None,
+    limits: ScopeOptions,
+    reason: str,
+    change_id: str | None,
+    read_seq: int | None,
+    is_dry_run: bool,
+    principal: Principal,
+    cluster: ClusterOptions,
+    output: str,
+) -> None:
+    """Release the rooms of a confirmed TRANSACTION, making them available immediately.
+
+    In a running term, meetings before today keep their rooms. --on cancels one meeting, --from with --until those in a
+    range of dates, and --from alone ends the series.
+
+    On a machine with a server's log, the first eight characters of a UUID suffice, as `aulario allocations` shows them.
+
+    An operator may release any transaction; a faculty only its own. Repeating the command has no further effect, and
+    the transaction's original result does not change.
+
+    Exit status 0 if the rooms are released, 1 if the release is refused, 3 if no primary was reached or the outcome is
+    unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
+
+    \b
+    Examples:
+      aulario release 362546fd --faculty 1 --reason "the roof leaks" --dir cluster
+      aulario release 362546fd --faculty 1 --reason "course canceled" --as faculty:1
+      aulario release 362546fd --faculty 1 --on 2026-10-14 --reason "conference"
+      aulario release 362546fd --faculty 1 --room B-201 --reason "group canceled"
+    """
+    config, sender = current_configuration(cluster), SubmissionOptions(principal, cluster, output, is_dry_run)
+    attempt, (days, during) = sender.attempt(reason, change_id, read_seq), limits.parse()
+    part = BookingRelease(days=days, during=during, rooms=(room,) if room else ())
+
+    def build_draft(history: RequestHistory) -> CorrectionDraft:
+        transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
+        bookings = history.bookings_with_id(transaction_id, faculty_id)
+        # Only a retry, which states its position, may find the booking released by its first attempt.
+        states = (CONFIRMED,) if read_seq is None else (CONFIRMED, RELEASED)
+        if part.is_cancellation and not (bookings and bookings[-1].state in states):
+            problem = f"no log on this machine has a confirmed allocation {transaction_id} of faculty {faculty_id}"
+            raise OperationError(printable_text(f"{problem}; cancelling meetings needs one"), REFUSED)
+        part.term = term or (bookings[-1].term.name if bookings else config.current_term)
+        plan = plan_release(LoadedHistory(history), sender.actor, (faculty_id, transaction_id), part, attempt)
+        options = [f"--faculty {faculty_id}", pasteable_option("--reason", reason), cluster.cluster_flag]
+        options += principal_retry_option(principal), *limits.retry_options()
+        options.append(read_position_retry_option(plan.command.read_seq))
+        if room is not None:
+            options += pasteable_option("--room", room), pasteable_option("--term", part.term)
+        if not isinstance(plan.command, Release):
+            options.append(pasteable_option("--transaction-id", attempt.id))
+        return CorrectionDraft.from_plan(history, plan, pasteable_command("release", [transaction_id], *options))
+
+    is_abbreviated = may_be_abbreviated(transaction)
+    try:
+        draft = _query_log_if_any(cluster, build_draft)
+    except LogOutdated:
+        if room or part.is_cancellation or is_abbreviated:
+            raise
+        draft = None  # the primary decides the release of a whole booking alone
+    if draft is None and is_abbreviated:  # a client may have chosen a short id
+        echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
+    submit_correction(draft or build_draft(RequestHistory()), sender)
+
+
+def _query_log_if_any(
+    cluster: ClusterOptions, build_draft: Callable[[RequestHistory], CorrectionDraft]
+) -> CorrectionDraft | None:
+    """Return `build_draft(history)`, or None if this machine has no readable log."""
+
+    def build_or_fail(history: RequestHistory) -> CorrectionDraft | OperationError:
+        try:
+            return build_draft(history)
+        except OperationError as error:
+            return error  # raising it would look like a missing log
+
+    try:
+        result = LocalHistory(cluster).query(build_or_fail)
+    except (OperationError, LogError, PermissionError):
+        return None
+    if isinstance(result, OperationError):
+        raise result
+    return result

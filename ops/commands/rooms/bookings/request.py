@@ -1,0 +1,298 @@
+"""`aulario request`: request rooms from a faculty on behalf of a program."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import partial
+from random import Random
+from typing import Any
+from uuid import uuid4
+
+import click
+
+from es.errors import LogError
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.rooms.clients.program_client import NOT_LET_IN, random_request
+from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fields_of
+from ops.commands.rooms.bookings.request_aliases import RequestCommand
+from ops.commands.rooms.bookings.request_prompts import resolve_mistake_warning
+from ops.commands.rooms.bookings.similar_names import refuse_similar_name
+from ops.commands.rooms.options.booking_fields import (
+    field_retry_options,
+    parse_day_options,
+    parse_field_options,
+    request_field_options,
+)
+from ops.commands.rooms.options.meeting_times import print_notes
+from ops.commands.terminal.abbreviations import room_list
+from ops.commands.terminal.exit_codes import INTERRUPTED, OK
+from ops.commands.terminal.options import DATE, NAME, cluster_options
+from ops.commands.terminal.output import format_receipt, output_option, print_json
+from ops.commands.terminal.streams import report_outcome_if_stdout_fails
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command, pasteable_option, unreachable_cluster_advice
+from ops.errors import REFUSED, UNREACHABLE, OperationError
+from ops.services.bookings.book import NewBooking, plan_booking
+from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.new_requests import booked_times
+from ops.services.bookings.submit import ignored_requirements_warning
+from ops.services.logged_settings import current_configuration
+from ops.services.plans import Actor, LocalHistory
+from ops.text.formatting import printable_text
+from ops.text.output_formats import JSON, TABLE
+from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE
+from projections.rooms.domain.meeting_times import hour_texts
+from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements, dated_span_text
+
+EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
+
+
+@click.command(cls=RequestCommand)
+@click.argument("program", type=NAME, required=False)
+@click.argument("classrooms", type=click.IntRange(0, 1_000), required=False)
+@click.argument("labs", type=click.IntRange(0, 1_000), required=False)
+@cluster_options
+@click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The program's faculty.")
+@click.option("--term", type=NAME, help="The term (default: the current one).")
+@click.option("--partial", is_flag=True, help="Accept fewer rooms if not all are available.")
+@request_field_options
+@click.option("--from", "first", type=DATE, metavar="DATE", help="The first day (default: today).")
+@click.option("--until", "last", type=DATE, metavar="DATE", help="The last day (default: the term's).")
+@click.option("--on", type=DATE, metavar="DATE", help="Only this date.")
+@click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
+@click.option("--review", is_flag=True, help="Show the proposed rooms before accepting; needs the faculty's key.")
+@click.option("--new", "is_new", is_flag=True, help="Skip the checks for a misspelled name or a duplicate request.")
+@click.option("--random", "is_random", is_flag=True, help="Request 7 to 10 classrooms and 2 to 4 labs, at random.")
+@click.option("--transaction-id", type=NAME, metavar="TX", help="Retry an earlier request, given its complete id.")
+@output_option(TABLE, JSON)
+def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, output: str, **values: Any) -> None:
+    """Request CLASSROOMS classrooms and LABS labs for PROGRAM from its faculty.
+
+    A LABEL is a piece of equipment, a building or any other attribute in the room list. --need and --prefer may be
+    repeated. --seats, --need and --prefer apply to every room of the request, including labs.
+
+    With --when, the rooms are booked only for those hours of each week, and others can use them at other times. Common
+    notations such as "LMi 8-10" and "MWF 9:00 AM - 9:50 AM" are accepted, and their interpretation is printed. --weeks
+    limits the booking to some weeks, counted from the start of the term. --from and --until give a series its first and
+    last day. A series skips the term's breaks. In a running term it begins today, unless you pass --whole-term or
+    state its weeks or first day.
+
+    With dates, as in "Oct 14 10-12", "Jan 12-14 9-17" or "Jan 12 10-12, Jan 19 10-12", the rooms are booked for those
+    meetings, even during a break. This needs a term with dates. Without a log on this machine, include the year.
+
+    If the program or term looks like a misspelling of an existing one, or the program already has rooms from an
+    identical request, you are asked to confirm. Without a terminal, a note is printed instead.
+
+    If this machine has an operator's key, the request goes straight to the primary when the faculty's process cannot be
+    reached, and always in a term with rules, from which operators are exempt.
+
+    To book the rows of a file, use `aulario import`. To amend a booking, use `aulario change`.
+
+    Exit status 0 if the rooms are granted and 1 if not; 3 if the cluster was not reached, the outcome is unknown or the
+    result could not be printed; 130 after Ctrl-C. If the outcome is unknown, retry with the printed transaction id.
+
+    \b
+    Examples:
+      aulario request --dir cluster --faculty 1 "Ingeniería de Sistemas" 7 2
+      aulario request --faculty 2 Biología --random -o json
+      aulario request --faculty 2 Biología 9 3 --term 2026-1 --partial
+      aulario request --faculty 3 Medicina 1 0 --seats 120 --need accesible --prefer "Bloque A"
+      aulario request --faculty 1 "Cálculo I" 1 0 --seats 45 --when "LMi 8-10" --group 02
+      aulario request --faculty 1 Taller 1 0 --seats 20 --when "Vi 14-18" --weeks 1-7,9
+      aulario request --faculty 1 "Guest lecture" 1 0 --seats 80 --when "Oct 14 10-12"
+      aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2026-10-06 --until 2026-11-24
+      aulario request --faculty 1 Workshop 1 0 --when "Oct 12-14 9-17" --detail title=Welding
+    """
+    program, counts, transaction_id = (
+        values["program"],
+        (values["classrooms"], values["labs"]),
+        values["transaction_id"],
+    )
+    if program is None:
+        raise click.UsageError("Missing argument 'PROGRAM'.")
+    if faculty_id is None:
+        raise click.UsageError("Missing option '--faculty'.")
+    if counts.count(None) != (2 if values["is_random"] else 0):
+        raise click.UsageError("give either CLASSROOMS and LABS or --random")
+    classrooms, labs = random_request(Random(), program)[1:3] if values["is_random"] else counts
+    booking = NewBooking(
+        id=str(uuid4()) if transaction_id is None else transaction_id,
+        faculty=faculty_id,
+        program=program,
+        term=term,
+        classrooms=classrooms,
+        labs=labs,
+        partial=values["partial"],
+        fields=parse_field_options(values),
+        days=parse_day_options(values),
+    )
+    checks = not values["is_new"] and transaction_id is None
+    _submit_request(cluster.with_cached_configuration(), booking, checks=checks, review=values["review"], output=output)
+
+
+def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: bool, review: bool, output: str) -> None:
+    """Send the request to the faculty (with `review`, directly to the servers) and print the result.
+
+    Raise click's Exit with the exit status, or OperationError, ConfigError or KeysError.
+    """
+    config, faculty_id = current_configuration(cluster), booking.faculty
+    plan = plan_booking(LocalHistory(cluster), config, Actor.with_key(principals.program(faculty_id)), booking)
+    print_notes(plan.notes)
+    request = plan.command._replace(checks=checks)
+    if review:
+        from ops.commands.rooms.bookings.proposal_prompt import review_proposal
+
+        if not sys.stdin.isatty():
+            raise click.UsageError("--review requires a terminal")
+    cluster_flags = cluster.cluster_flag
+    sender, check_name = Sender.for_command(config), partial(refuse_similar_name, cluster, config, faculty_id)
+    _require_faculty(sender, faculty_id)
+    interrupt_on_signals()
+    start_s = time.monotonic()
+    next_request: ProgramRequest | None = request
+    try:
+        while next_request is not None:
+            request = next_request
+            if review:
+                response = review_proposal(cluster, sender, booking, request)
+            else:
+                response = sender.request_rooms(faculty_id, request, check_name)
+            next_request = resolve_mistake_warning(request, response)
+        elapsed_us, exit_code = sender.elapsed_us, _exit_code(response)
+    except KeyboardInterrupt:
+        response = Res(request.transaction_id or "", UNKNOWN, None, "interrupted while waiting for the faculty")
+        elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
+    if sender.was_faculty_unreachable:
+        problem = f"could not connect to faculty {faculty_id} at {config.faculty(faculty_id).endpoint}"
+        echo(f"note: {problem}; sent straight to the primary", err=True)
+    elapsed_ms = round(elapsed_us / 1_000, 1)
+    retry_command = _retry_command(request, config.current_term, faculty_id, cluster_flags)
+    outcome = f"the outcome is {response.status}; retry with the same id to get the result: {retry_command}"
+    with report_outcome_if_stdout_fails(outcome):
+        dates = _describe_booked_dates(cluster, request, response)
+        if output == JSON:
+            retry_fields = {"again": retry_command} if response.status == UNKNOWN else {}
+            date_fields = {"dates": dates} if dates else {}
+            print_json(
+                {
+                    "faculty_id": faculty_id,
+                    **fields_of(response),
+                    **date_fields,
+                    **retry_fields,
+                    "elapsed_ms": elapsed_ms,
+                }
+            )
+        else:
+            advice = _connection_advice(config, faculty_id, response, cluster_flags)
+            denial = _denial_lines(cluster, faculty_id, request, response)
+            echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates), *denial)))
+    if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
+        echo(note, err=True)
+    raise click.exceptions.Exit(exit_code)
+
+
+def _require_faculty(sender: Sender, faculty_id: int) -> None:
+    """Raise ConfigError if there is no such faculty, or KeysError if its process has no allowed key."""
+    if faculty_id not in sender.config.logged.faculties:
+        sender.security_for_faculty(sender.config.faculty(faculty_id).id)
+
+
+def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, response: Res) -> str:
+    """Describe the dates of an accepted request, or return "" if it meets in every week of the term."""
+    requirements = response.fit or ANY
+    if response.status != ACCEPTED or not (requirements.weeks or requirements.schedule or requirements.first):
+        return ""
+    from ops.commands.rooms.options.term_dates import read_calendar
+    from ops.log.most_recent_log import query_local_log
+    from ops.text.amendments import summarize_meetings
+    from ops.text.translations import get_translations
+
+    # The result must be printed even if there is no readable log, or the user will not wait for a long one.
+    with suppress(OperationError, LogError, OSError, KeyboardInterrupt):
+        times = booked_times(requirements, read_calendar(cluster, request.term, query_local_log))
+        return "" if times is None else summarize_meetings(times, get_translations("en"))
+    return requirements.times_suffix.strip()
+
+
+def _denial_lines(cluster: ClusterOptions, faculty_id: int, request: ProgramRequest, response: Res) -> Iterable[str]:
+    if response.status != DENIED:
+        return ()
+    from ops.commands.rooms.bookings.denial import (
+        explain_denial,  # reading a log is slow to import, and most requests need none
+    )
+
+    return explain_denial(cluster, faculty_id, request, response)
+
+
+def _exit_code(response: Res) -> int:
+    """Return the exit status for a result. UNAVAILABLE counts as a refusal if retrying does not help."""
+    return REFUSED if response.code in NOT_RETRIED else EXIT_CODES.get(response.status, REFUSED)
+
+
+def _retry_command(request: ProgramRequest, faculty_term: str, faculty_id: int, cluster_flags: str) -> str:
+    """Return the command line that retries a request. It names the term, since the faculty's default may change."""
+    return pasteable_command(
+        "request",
+        (request.program, request.classrooms, request.labs),
+        cluster_flags,
+        f"--faculty {faculty_id}",
+        pasteable_option("--transaction-id", request.transaction_id),
+        pasteable_option("--term", faculty_term if request.term is None else request.term),
+        "--partial" if request.partial else "",
+        *_requirement_options(request.fit),
+    )
+
+
+def _requirement_options(requirements: Requirements | None) -> Iterator[str]:
+    requirements = requirements or ANY
+    times_text = ", ".join(map(dated_span_text, requirements.dates)) or ", ".join(hour_texts(requirements.hours))
+    values = {name: value for name, value in (requirements._asdict() | {"when": times_text}).items() if value}
+    yield from field_retry_options(request, BookingFields.from_mapping(values))
+    yield f"--from {requirements.first}" if requirements.first else ""
+    yield f"--until {requirements.last}" if requirements.last else ""
+    yield "--whole-term" if requirements.since == WHOLE_TERM else ""
+
+
+def _result_lines(
+    response: Res, elapsed_ms: float, retry_command: str, advice: Iterable[str], dates: str = ""
+) -> Iterator[str]:
+    """Yield the lines of a result. Print them in one write: a reader such as `head` may exit after the first."""
+    reason = f": {printable_text(response.reason)}" if response.reason else ""
+    code = f" ({response.code})" if response.code else ""
+    yield f"{response.status}{code} in {elapsed_ms} ms{reason}"
+    yield f"transaction  {printable_text(response.transaction_id)}"
+    for title, rooms in (
+        ("classrooms", response.classrooms),
+        ("labs", response.labs),
+        ("mobile labs", response.mobile),
+    ):
+        if rooms:
+            yield f"{title:<12} {len(rooms)}: {room_list(rooms)}"
+    if response.now is not None:
+        yield f"now          {len(response.now)}: {room_list(response.now)}"
+    if dates:
+        yield f"dates        {dates}"
+    if response.receipt is not None:
+        yield format_receipt(response.receipt)
+    if response.status == UNKNOWN:
+        yield f"The request may have been processed. Retry with the same id:\n  {retry_command}"
+    yield from advice
+
+
+def _connection_advice(config: ClusterConfig, faculty_id: int, response: Res, cluster_flags: str) -> Iterator[str]:
+    if response.code == NOT_REACHED and any(faculty.id == faculty_id for faculty in config.faculties):
+        yield f"To start this faculty, run on its machine:\n  aulario faculty {faculty_id} {cluster_flags}"
+    if response.code in (NOT_REACHED, NOT_ACTIVE):
+        yield from unreachable_cluster_advice(cluster_flags)
+    if response.code == NOT_LET_IN:
+        yield "Allow this public key on the faculty's machine (aulario keys allow). To find the key file, run:"
+        yield f"  aulario keys list {cluster_flags}"

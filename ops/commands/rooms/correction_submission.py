@@ -1,0 +1,249 @@
+"""Send or dry-run a planned correction or release, and print the result."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from typing import Final, NamedTuple, NoReturn
+from uuid import uuid4
+
+import click
+
+from es.replication.fold import Fold
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import Receipt, Res
+from ops.commands.rooms.operator_requests import (
+    ReplyDetails,
+    ReplyOptions,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
+from ops.commands.rooms.options.meeting_times import print_notes
+from ops.commands.rooms.options.read_position import read_position_retry_option
+from ops.commands.terminal.exit_codes import OK, describe_invalid_input
+from ops.commands.terminal.output import print_json
+from ops.commands.terminal.wrapping import echo
+from ops.config.catalog_file import create_configured_machine
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.config.time_zone import current_moment, today
+from ops.errors import REFUSED, OperationError
+from ops.log.committed_history import read_once_committed
+from ops.log.most_recent_log import query_current_log, query_local_log
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.correction_effects import (
+    BookingCommand,
+    DryRunResult,
+    applied_effects,
+    dry_run,
+    requests_rejected_by,
+)
+from ops.services.bookings.corrections import find_concurrent_changes
+from ops.services.bookings.effect_records import effects_to_json
+from ops.services.bookings.shared_closures import moves_needed_in_other_terms
+from ops.services.plans import Actor, CommandPlan
+from ops.services.server_requests import command_to_request
+from ops.services.terms.term_dates import find_term_calendar
+from ops.text.actors import person_in_words
+from ops.text.corrections import closures_in_words, section_state_in_words
+from ops.text.effects import effects_in_words
+from ops.text.formatting import printable_text
+from ops.text.output_formats import JSON
+from ops.text.translations import get_translations
+from projections.rooms.commands import (
+    OVERTAKEN,
+    CorrectPlacements,
+    DetailedReason,
+    ReasonCode,
+    Release,
+    Result,
+)
+from projections.rooms.decisions.read_position import overtaking_seq
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.correction_preview import RejectedRequest
+
+ENGLISH: Final = get_translations("en")
+
+dry_run_option = click.option(
+    "--dry-run", "is_dry_run", is_flag=True, help="Show the result without changing anything."
+)
+
+
+class SubmissionOptions(NamedTuple):
+    """The cluster, sender and output options of a correction."""
+
+    principal: Principal
+    cluster: ClusterOptions
+    output: str
+    is_dry_run: bool = False
+
+    @property
+    def actor(self) -> Actor:
+        return Actor.with_key(self.principal)
+
+    def attempt(self, reason: str | None, transaction_id: str | None, read_seq: int | None) -> Attempt:
+        """Return the attempt that `--reason`, `--transaction-id` and `--if-unchanged-since` describe."""
+        may_be_retry = transaction_id is not None and not self.is_dry_run
+        return Attempt(reason=reason, id=transaction_id or str(uuid4()), read_seq=read_seq, may_be_retry=may_be_retry)
+
+
+class CorrectionDraft(NamedTuple):
+    """A correction, its term's calendar, and the command line that retries it.
+
+    `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
+    look up its result by id. `during_option` is the option `--during` as it was given. `question` asks for a
+    confirmation.
+    """
+
+    command: CorrectPlacements | Release
+    retry_command: str
+    calendar: TermCalendar | None
+    problem: str = ""
+    during_option: str = ""
+    question: str = ""
+
+    @staticmethod
+    def from_plan(
+        history: RequestHistory, plan: CommandPlan[CorrectPlacements | Release], retry_command: str
+    ) -> CorrectionDraft:
+        command, problem = plan.command, "" if plan.problem is None else describe_invalid_input(plan.problem)
+        calendar = None if isinstance(command, Release) else find_term_calendar(history, command.term, {})
+        print_notes(plan.notes)
+        return CorrectionDraft(command, retry_command, calendar, problem)
+
+
+def retry_options(command: CorrectPlacements, sender: SubmissionOptions) -> tuple[str, ...]:
+    """Return the options that every retry command ends with."""
+    transaction = pasteable_option("--transaction-id", command.transaction_id)
+    position = read_position_retry_option(command.read_seq)
+    return position, transaction, sender.cluster.cluster_flag, principal_retry_option(sender.principal)
+
+
+def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
+    """Send a correction or a release, print the reply and raise click's Exit with the status."""
+    request = command_to_request(draft.command)
+    validate_request(request, sender.principal)
+    if sender.is_dry_run:
+        _preview_and_exit(draft, sender)
+
+    def reply_details(receipt: Receipt | None) -> ReplyDetails:
+        if draft.problem and receipt is None:
+            raise OperationError(printable_text(draft.problem), REFUSED)
+        effects, rejected_requests = read_applied_effects(sender.cluster, draft.command, receipt), None
+        is_closure = isinstance(draft.command, CorrectPlacements) and bool(draft.command.closes)
+        if is_closure and effects is not None and receipt is not None:
+            read_requests = partial(requests_rejected_by, seq=receipt.seq)
+            rejected_requests = read_once_committed(sender.cluster, receipt, read_requests)
+        return _build_reply_details(draft, effects, rejected_requests or (), sender.output)
+
+    options = ReplyOptions(draft.retry_command, sender.cluster.cluster_flag, sender.output)
+    config = sender.cluster.load_configuration()
+    send_and_print_reply(
+        config,
+        request,
+        sender.principal,
+        options,
+        reply_details,
+        lambda refusal: list(_explain_refusal(refusal, draft, sender)),
+    )
+
+
+def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRunResult:
+    """Dry-run a command on the newest local log."""
+    state = Fold([create_configured_machine(cluster.load_configuration())])
+    return query_current_log(cluster, state, partial(dry_run, command=command, now=current_moment()))
+
+
+def read_applied_effects(
+    cluster: ClusterOptions, command: BookingCommand, receipt: Receipt | None
+) -> Sequence[BookingEffect] | None:
+    """Return the effects of an applied command, or None if no log on this machine has its event."""
+    seq = 0 if receipt is None else receipt.seq
+    return read_once_committed(cluster, receipt, partial(applied_effects, command=command, seq=seq, today=today()))
+
+
+def print_dry_run(fields: Mapping[str, object], details: ReplyDetails, output: str) -> NoReturn:
+    if output == JSON:
+        print_json({**fields, "dry_run": True, **details.fields})
+    else:
+        echo("\n".join(("DRY RUN: nothing was changed", *details.lines)))
+    raise click.exceptions.Exit(OK)
+
+
+def build_effect_details(effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+    """Describe the effects of a change, which are None if they are unknown."""
+    if effects is None:
+        echo("note: this machine has no up-to-date log, so the affected meetings cannot be listed", err=True)
+        return ReplyDetails({"sections": []}, ())
+    if output == JSON:
+        return ReplyDetails({"sections": effects_to_json(effects)}, ())
+    lines = (f"section      {effect.name}: {text}" for effect in effects for text in effects_in_words(effect, ENGLISH))
+    return ReplyDetails({}, list(map(printable_text, lines)))
+
+
+def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
+    command, result = draft.command, dry_run_on_local_log(sender.cluster, draft.command)
+    if (refusal := result.refusal) is not None:
+        lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain_refusal(refusal, draft, sender)
+        raise OperationError("\n".join(map(printable_text, lines)), REFUSED)
+    fields = {"faculty_id": command.faculty_id} if isinstance(command, Release) else {"semester": command.term}
+    print_dry_run(
+        fields, _build_reply_details(draft, result.effects, result.rejected_requests, sender.output), sender.output
+    )
+
+
+def _build_reply_details(
+    draft: CorrectionDraft,
+    effects: Sequence[BookingEffect] | None,
+    rejected_requests: Sequence[RejectedRequest],
+    output: str,
+) -> ReplyDetails:
+    details = build_effect_details(effects, output)
+    closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
+    lines = [*(printable_text(f"rooms        {text}") for text in closures), *details.lines]
+    if not rejected_requests:
+        return details._replace(lines=lines)
+    for number, name, owner in rejected_requests:
+        lines.append(printable_text(f"rejects      request {number} of {owner}: {name}"))
+    return ReplyDetails({**details.fields, "rejected_requests": [each._asdict() for each in rejected_requests]}, lines)
+
+
+def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
+    """Yield the lines that follow a refusal: the sections that changed or have no room, or the moves to make first."""
+    command, reason = draft.command, refusal.reason
+    if refusal.code == OVERTAKEN and command.read_seq:
+        describe = partial(_describe_concurrent_changes, command=command, seq=overtaking_seq(reason))
+        yield from map(printable_text, read_once_committed(sender.cluster, None, describe) or ())
+        yield "Nothing was changed. Check the booking, and repeat the change if it is still needed."
+    if isinstance(command, Release):
+        return
+    if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
+        yield "First move the other term's meetings, then close the room again:"
+        find_moves = partial(moves_needed_in_other_terms, command=command)
+        for term, room, first, last in query_local_log(sender.cluster, RequestHistory(), find_moves):
+            scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during_option
+            sent_by = (
+                pasteable_option("--reason", command.reason),
+                sender.cluster.cluster_flag,
+                principal_retry_option(sender.principal),
+            )
+            yield printable_text(f"  {pasteable_command('room move', (room,), *scope, *sent_by)}")
+    if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
+        if isinstance(names := reason.values.get("sections"), list | tuple):
+            yield from (printable_text(f"no room      {name}") for name in names)
+        remedy = "" if command.amendments else " Add --allow-unplaced to leave those meetings without a room."
+        yield f"Nothing was changed.{remedy}"
+
+
+def _describe_concurrent_changes(history: RequestHistory, command: CorrectPlacements | Release, seq: int) -> list[str]:
+    """Describe how a command's bookings changed after they were read. `seq` is the event that the refusal names."""
+    lines = []
+    for old_section, new_section in find_concurrent_changes(history, command, command.read_seq):
+        lines.append(f"was          {old_section.names[0]}: {section_state_in_words(old_section, ENGLISH)}")
+        lines.append(f"is now       {old_section.names[0]}: {section_state_in_words(new_section, ENGLISH)}")
+    if 0 < seq <= history.seq and (person := person_in_words(history, seq, ENGLISH)):
+        lines.append(f"changed by   {person}")
+    return lines

@@ -1,0 +1,103 @@
+"""`aulario import`: request rooms for every row of a file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import click
+
+from ops.commands.rooms.imports.file_options import FileOptions
+from ops.commands.rooms.options.answer_options import answer_options
+from ops.commands.terminal.confirmation import yes_option
+from ops.commands.terminal.options import (
+    DATE,
+    FILE_THERE,
+    NAME,
+    cluster_options,
+    columns_option,
+    duration_option,
+    sheet_option,
+)
+from ops.commands.terminal.output import output_option
+from ops.config.cluster_options import ClusterOptions
+from ops.text.output_formats import JSON, TABLE
+
+
+@click.command("import")
+@click.argument("file", type=FILE_THERE)
+@cluster_options
+@click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The faculty, if the file names none.")
+@click.option("--term", type=NAME, help="The term (default: the current one).")
+@click.option("--from", "first", type=DATE, metavar="DATE", help="The term's first day, if it has none.")
+@click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
+@columns_option
+@click.option("--keep-columns", is_flag=True, help="Use these --columns for later lists too.")
+@answer_options(for_rooms=False)
+@click.option("--forget-answers", is_flag=True, help="Drop the kept meanings and columns.")
+@click.option("--show-all", is_flag=True, help="List values and unclear rows in full.")
+@sheet_option
+@duration_option
+@click.option("--again", is_flag=True, help="Resubmit rows that got no rooms before.")
+@click.option("--apart", is_flag=True, help="Allow a different room for each row of a section.")
+@click.option("--cross-listed", is_flag=True, help="Give sections that are taught together one room.")
+@click.option(
+    "--replace/--add",
+    "replaces",
+    default=None,
+    help="Let rows win over changes made by hand, or add changed rows as new.",
+)
+@click.option("--release-missing", is_flag=True, help="Release sections that have left the list.")
+@click.option(
+    "--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from others with the same sections."
+)
+@click.option("--keep-rooms", is_flag=True, help="Give sections the rooms that the file names.")
+@click.option("--in-order", is_flag=True, help="Assign rooms row by row, without a plan.")
+@click.option("--ignore-order", is_flag=True, help="Give earlier rows no priority, if more then fit.")
+@click.option("--move", is_flag=True, help="Move existing allocations if more sections then fit.")
+@click.option("--add-faculties", is_flag=True, help="Create the faculties that the cluster lacks.")
+@click.option(
+    "--add-faculty",
+    "confirmed_faculties",
+    type=NAME,
+    multiple=True,
+    metavar="NAME",
+    help="Like --add-faculties, and create NAME even if it looks like a typo.",
+)
+@yes_option
+@output_option(TABLE, JSON)
+def import_file(
+    file: Path, cluster: ClusterOptions, faculty_id: int | None, term: str | None, output: str, **options: Any
+) -> None:
+    """Request rooms for every row of FILE, a CSV file or spreadsheet.
+
+    The command previews the results and asks for confirmation. Sending a file again never books a row twice. If the
+    rows have hours, each section gets one room for all its hours. If such a row has changed since it was sent, only its
+    changed values are applied, which never costs the section its room. Bookings and corrections made by hand stay,
+    unless you pass --replace. Sections that have left the list are reported. Dates in the file, such as those of exams,
+    need a term with dates or --from.
+
+    The rooms of sections with hours are planned together. Every section that would get a room in file order gets one,
+    and the plan adds as many others as it can. --move needs an operator's key; the preview shows every move.
+
+    A value can mean nothing, skip (the row), lab, weeks:1,3,5 or text:OTHER. The value * stands for all others.
+    --column and --value are kept for later lists with the same faculties and mostly the same titles.
+
+    --add-faculties adds the file's unknown faculties to the cluster. They have no process or key of their own, so
+    adding them and booking for them need an operator's key.
+
+    Exit status 0 if every row has its rooms and 1 if not; 3 if a row got no answer; 130 after Ctrl-C. After 3 or 130,
+    run the same command again.
+
+    \b
+    Examples:
+      aulario import requests.xlsx --term 2026-1
+      aulario import courses.csv --faculty 1 --yes
+      aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
+      aulario import courses.csv --faculty 1 --release-missing --move
+    """
+    from ops.commands.rooms.imports.request_file import (
+        import_request_file,  # slow, and `aulario request` loads this module
+    )
+
+    import_request_file(file, cluster, term, faculty_id, FileOptions(**options), output)

@@ -1,0 +1,37 @@
+"""The options of `aulario import`, in a module that loads quickly."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from ops.lists.values.meanings import ValueMeaning
+
+
+class FileOptions(NamedTuple):
+    """How to read and plan a file. `replaces` is as in `ImportOptions`."""
+
+    columns: str | None
+    sheets: tuple[str, ...]
+    duration: int | None
+    again: bool
+    apart: bool
+    cross_listed: bool
+    first: datetime | None
+    whole_term: bool
+    replaces: bool | None
+    release_missing: bool
+    list_name: str | None
+    keep_rooms: bool
+    in_order: bool
+    ignore_order: bool
+    move: bool
+    add_faculties: bool
+    confirmed_faculties: tuple[str, ...]
+    yes: bool
+    meanings: tuple[ValueMeaning, ...]
+    roles: tuple[tuple[str, str], ...]
+    keep_columns: bool
+    forget_answers: bool
+    show_all: bool

@@ -1,0 +1,445 @@
+"""Preview an import file and submit each row as a separate request."""
+
+from __future__ import annotations
+
+import gc
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import redirect_stdout
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.clients.interrupts import interrupt_on_signals
+from nodes.rooms.principals import OPERATOR
+from nodes.rooms.wire.messages import Receipt
+from ops.commands.log.queries import query_longest_log
+from ops.commands.rooms.imports.file_options import FileOptions
+from ops.commands.rooms.imports.import_output import (
+    LANGUAGE,
+    ProgressLine,
+    print_combined_sections,
+    print_import_suggestions,
+    print_json_results,
+    print_json_unclear_rows,
+    print_moves,
+    print_notes,
+    print_preview_mismatches,
+    print_results,
+    print_room_plan,
+    print_section_list_changes,
+)
+from ops.commands.rooms.imports.value_output import print_answer_notes, print_errors_to_stderr, print_value_summary
+from ops.commands.rooms.options.import_files import read_import_file
+from ops.commands.rooms.options.unknown_faculties import FacultiesToAdd
+from ops.commands.terminal.abbreviations import room_list
+from ops.commands.terminal.confirmation import ask_confirmation
+from ops.commands.terminal.exit_codes import INTERRUPTED, OK
+from ops.commands.terminal.listing import print_compact_table
+from ops.commands.terminal.output import print_table
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command
+from ops.errors import REFUSED, UNREACHABLE, OperationError
+from ops.lists.courses.sections import SkippedRow
+from ops.lists.request_rows import ROLES
+from ops.lists.requests import RequestImport
+from ops.lists.values.meanings import Answers
+from ops.log.log_source import LogOutdated
+from ops.services.bookings.new_requests import booked_times
+from ops.services.bookings.submit import FOR_WHOLE_WEEK
+from ops.services.imports.bulk_submit import (
+    BulkSubmission,
+    current_rooms,
+)
+from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted
+from ops.services.imports.import_preview import (
+    YOUNG_OBJECTS_MAX,
+    PlanningProgress,
+)
+from ops.services.imports.import_results import PENDING, ImportReport, RowKind, RowResult
+from ops.services.imports.list_import import ListImport
+from ops.services.imports.list_reader import ListReader, ReadOptions
+from ops.services.imports.log_access import LocalImportLog
+from ops.services.imports.preview_mismatches import MismatchCause
+from ops.services.imports.term_for_import import (
+    stored_receipts,
+)
+from ops.services.logged_settings import current_configuration
+from ops.services.plans import Actor
+from ops.text.formatting import format_count, printable_text
+from ops.text.import_plans import section_name, unrelated_list_warning
+from ops.text.output_formats import JSON
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import get_translations
+from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
+
+COLUMNS: Final = (
+    "line", "faculty", "program", "group", "classrooms", "labs", "seats", "hours", "weeks", "needs", "wishes",
+    "current", "room", "dates", "also",
+)  # fmt: skip
+
+_SAME_FOR_ALL: Final = ("classrooms", "labs", "current")
+"""Columns omitted from the preview of a section file in which every row requests exactly one classroom."""
+
+_LISTED_DATES_MAX: Final = 3
+_LISTED_UNCLEAR_ROWS_MAX: Final = 12
+
+_SAY: Final = get_translations(LANGUAGE)
+
+
+def import_request_file(
+    file: Path, cluster: ClusterOptions, term: str | None, faculty_id: int | None, options: FileOptions, output: str
+) -> None:
+    """Preview the result of each row, ask for confirmation and submit all requests.
+
+    Raise click's Exit with the exit status, or OperationError.
+    """
+    if options.in_order and (options.ignore_order or options.move):
+        raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
+    if options.keep_columns and not options.columns:
+        raise click.UsageError("--keep-columns needs --columns")
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
+    config, assume_yes = current_configuration(cluster), options.yes
+    term, log = config.current_term if term is None else term, LocalImportLog(cluster)
+    new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
+    try:
+        reader = log.query(partial(ListReader.for_term, config=config, term=term))
+    except OperationError:  # no log on this machine, which the preview reports
+        reader = ListReader.for_term(None, config, term)
+    parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
+    config = new_faculties.config
+    sender = Sender.for_command(config)
+    job = _TerminalImport(
+        log,
+        config,
+        Actor.with_key(OPERATOR),
+        term,
+        parsed_file,
+        _build_import_options(options),
+        options.whole_term,
+        bypasses_faculties=sender.caller.operator is not None,
+        skips_confirmation=assume_yes,
+    )
+    preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
+    mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, term, _SAY))
+    if mismatch:
+        echo(f"warning: {mismatch}", err=True)
+    if output != JSON:
+        _print_preview(file, parsed_file, preview, config.faculty_names(), options)
+    else:
+        if preview is not None:
+            _print_changes_to_stderr(parsed_file, preview)
+        print_errors_to_stderr(parsed_file)
+        if options.show_all:  # existing scripts expect only requests
+            print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
+    print_answer_notes(parsed_file)
+    new_faculties.print_offer()
+    _require_sendable_file(file, job, is_unattended=assume_yes)
+    if preview is None or preview.rows_to_send or preview.withdrawn_bookings or parsed_file.answers_to_save:
+        if mismatch and not assume_yes:  # a long preview has scrolled it away
+            echo(f"warning: {mismatch}", err=True)
+        description = _describe_what_will_be_sent(parsed_file, preview, term)
+        ask_confirmation(f"{new_faculties.confirmation_prompt_prefix} {description}?", assume_yes)
+        if not assume_yes and (names := job.find_overwritten_corrections()):
+            problem = f"{printable_text(names[0])} was changed after the preview"
+            raise OperationError(f"{problem}; nothing was sent. Run the command again", REFUSED)
+        new_faculties.add_accepted_faculties()
+    interrupt_on_signals()
+    with sender.for_list({request.faculty_id for request in parsed_file.requests}) as list_sender:
+        exit_code = _send_import_and_report(job, list_sender, cluster, output)
+    if parsed_file.skipped_rows:
+        rows = format_count(len(parsed_file.skipped_rows), "row")
+        echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
+    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
+
+
+def _read_request_file(
+    file: Path, reader: ListReader, faculty_id: int | None, options: FileOptions, new_faculties: FacultiesToAdd
+) -> RequestImport:
+    first_day = options.first and options.first.date()
+    read_options = ReadOptions(faculty_id, options.columns, options.sheets, first_day, options.apart, options.duration)
+    answers = Answers(options.meanings, options.keep_columns, options.forget_answers, options.roles)
+
+    def read(data: bytes, faculties: Mapping[int, str], **other_options: Any) -> RequestImport:
+        return reader.read(data, faculties, read_options._replace(**other_options), answers)
+
+    parsed_file = read_import_file(file, partial(new_faculties.read, read), ROLES, ask=not options.yes)
+    if options.cross_listed:
+        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable_listings)
+    if options.keep_rooms:
+        parsed_file = parsed_file.with_named_rooms()
+    return parsed_file
+
+
+def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -> None:
+    """Print the preview's changes to existing bookings, leaving stdout to the JSON results."""
+    with redirect_stdout(sys.stderr):
+        if preview.changed_rows or preview.missing or any(row.conflict for row in preview.rows):
+            print_section_list_changes(ImportReport(parsed_file, preview, _SAY), preview)
+        print_moves(preview)
+
+
+def _describe_what_will_be_sent(parsed_file: RequestImport, preview: ListPreview | None, term: str) -> str:
+    """Describe what would be sent, for the confirmation prompt."""
+    requests = format_count(len(parsed_file.requests if preview is None else preview.rows_to_send), "request")
+    consequences = _summarize_preview(preview) if parsed_file.has_hours else ""
+    answers = "the answers and " if parsed_file.answers_to_save else ""
+    return f"{answers}{requests} for term {printable_text(term)}{consequences}"
+
+
+def _build_import_options(options: FileOptions) -> ImportOptions:
+    return ImportOptions(
+        options.again,
+        options.replaces,
+        options.in_order,
+        options.ignore_order,
+        options.move,
+        list_name=options.list_name or "",
+        adopts=bool(options.replaces),
+        releases_missing=options.release_missing,
+    )
+
+
+def _require_sendable_file(file: Path, job: ListImport, *, is_unattended: bool) -> None:
+    """Raise OperationError if the file has problems or no requests, needs a decision, or would exceed a limit."""
+    parsed_file = job.parsed_file
+    if is_unattended and parsed_file.unusable_answers:
+        problem = printable_text(str(parsed_file.unusable_answers[0]))
+        remedy = "Correct the file, change the answer with --value or --column, or confirm without --yes"
+        raise OperationError(f"{file}: {problem}; nothing was sent. {remedy}", REFUSED)
+    if parsed_file.problems:
+        raise OperationError(f"{file}: {format_count(len(parsed_file.problems), 'problem')}; nothing was sent", REFUSED)
+    if not parsed_file.requests:
+        raise OperationError(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
+    if (limit := job.exceeded_limit) is not None:
+        raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
+
+
+@dataclass(kw_only=True)
+class _TerminalImport(ListImport):
+    """An import that prints its progress, and asks before it sends a new plan."""
+
+    skips_confirmation: bool
+    progress_line: ProgressLine = field(default_factory=ProgressLine)
+    is_in_foreground = True
+
+    def plan_if_possible(self) -> ListPreview | None:
+        """Return the preview, or None if this machine has no log and no option needs one."""
+        options = self.options
+        try:
+            with self.progress_line.erase_on_exit():
+                return self.plan()
+        except OperationError as error:
+            if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
+                raise
+            echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
+            echo("answers kept by earlier imports cannot be read either; give them with --value", err=True)
+            return None
+
+    def show_planning(self, progress: PlanningProgress) -> None:
+        self.progress_line.show(_SAY(f"plan.phases.{progress.phase or 'start'}", count=progress.assigned_count))
+
+    def show_sending(self, sent_count: int) -> None:
+        assert self.submission is not None
+        self.progress_line.show(f"Sent {sent_count} of {self.submission.total}")
+
+    def send_round(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+        with self.progress_line.erase_on_exit():
+            causes = super().send_round(submission)
+        print_preview_mismatches(submission.mismatches, causes)
+        if submission.move_refusal is not None:
+            echo(f"could not change existing allocations: {printable_text(submission.move_refusal)}", err=True)
+        return causes
+
+    def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+        """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
+        try:
+            with self.progress_line.erase_on_exit():
+                preview = super().replan(options, earlier)
+        except (LogOutdated, OperationError):  # the rows that were sent must still be reported
+            echo(
+                "could not plan the remaining rows: the log on this machine may be outdated; see aulario status",
+                err=True,
+            )
+            return None
+        if preview is None:
+            return None
+        for row, earlier_row in zip(preview.rows, earlier.rows, strict=True):
+            if not row.seq and current_rooms(row.result) != current_rooms(earlier_row.result):
+                new, old = (room_list(current_rooms(one.result), err=True) or "nothing" for one in (row, earlier_row))
+                name = section_name(row.wish.program, row.wish.fit)
+                echo(printable_text(f"line {row.wish.line}: {name} now gets {new} instead of {old}"), err=True)
+        with redirect_stdout(sys.stderr):
+            print_moves(preview)
+        requests = format_count(len(preview.rows_to_send), "request")
+        question = f"Rooms have changed since the list was shown. Send the other {requests}, too?"
+        return preview if self.skips_confirmation or click.confirm(question, err=True) else None
+
+
+def _summarize_preview(preview: ListPreview | None) -> str:
+    """Repeat the outcome for the confirmation prompt, since a long preview scrolls its first lines away."""
+    if preview is None:
+        return ""
+    with_room = sum(row.has_room for row in preview.rows_to_send)
+    effects = [f"{with_room} with a room", f"{len(preview.rows_to_send) - with_room} without"]
+    changed_count = sum(not row.is_refused for row in preview.changed_rows)
+    numbers = (len(preview.moves), "move"), (changed_count, "change"), (len(preview.withdrawn_bookings), "release")
+    effects += [format_count(number, noun) for number, noun in numbers if number]
+    return f" ({', '.join(effects)})"
+
+
+def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: ClusterOptions, output: str) -> int:
+    """Submit all requests, print the results and return the exit status."""
+    parsed_file, preview, start_s = job.parsed_file, job.preview, time.monotonic()
+    has_plan = bool(preview and (preview.plan or preview.planned_rooms))
+    submission = job.prepare_submission(sender, pauses_on_mismatch=has_plan or not job.skips_confirmation)
+    try:
+        job.send(submission, is_unattended=job.skips_confirmation)
+    except ImportInterrupted as error:
+        raise OperationError(f"{error}: run the same command again", error.kind) from None
+    except FacultyUnreachable as error:
+        start_command = f"aulario faculty {error.faculty_id} {cluster.cluster_flag}"
+        raise OperationError(f"{error}. To start the faculty, run: {start_command}", error.kind) from None
+    report = ImportReport(parsed_file, preview, _SAY, submission)
+    if output == JSON:
+        print_json_results(report, _read_stored_receipts(submission.preview, cluster))
+    else:
+        print_results(report, submission, time.monotonic() - start_s)
+    if submission.unsaved_answers and not submission.is_halted:
+        echo("could not keep the answers with a program's key; give them again with the next list", err=True)
+    if job.mismatches:
+        echo(f"{format_count(len(job.mismatches), 'request')} did not get the previewed result", err=True)
+    if submission.import_id:
+        undo_command = pasteable_command("undo-import", [submission.import_id], cluster.cluster_flag)
+        echo(f"to undo this import: {undo_command}", err=True)
+    return _exit_status(submission, report)
+
+
+def _read_stored_receipts(preview: ListPreview, cluster: ClusterOptions) -> Mapping[str, Receipt]:
+    if not any(row.seq for row in preview.rows):
+        return {}
+    return query_longest_log(cluster, RequestHistory(), partial(stored_receipts, preview=preview), quiet=True)
+
+
+def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
+    """Return the exit status, after printing a note on ignored requirements and on unanswered requests."""
+    if submission.takes_whole_week:
+        echo(FOR_WHOLE_WEEK, err=True)
+    else:
+        for note in dict.fromkeys(submission.ignored_notes.values()):
+            echo(note, err=True)
+    if unanswered_count := len(submission.unresolved_requests):
+        click.echo(
+            f"{format_count(unanswered_count, 'request')} without an answer: run the same command again; "
+            "no row is booked "
+            "twice",
+            err=True,
+        )
+        if submission.is_halted:
+            is_refused = submission.takes_whole_week or submission.mismatches or submission.move_refusal is not None
+            return REFUSED if is_refused else UNREACHABLE
+        return INTERRUPTED if any(row.status == PENDING for row in report.rows) else UNREACHABLE
+    has_problems = (
+        report.results_by_kind[RowKind.UNPLACED] or report.results_by_kind[RowKind.CONFLICTING] or submission.is_halted
+    )
+    return REFUSED if has_problems else OK
+
+
+def _print_preview(
+    file: Path,
+    parsed_file: RequestImport,
+    preview: ListPreview | None,
+    faculties: Mapping[int, str],
+    options: FileOptions,
+) -> None:
+    report = ImportReport(parsed_file, preview, _SAY)
+    echo(f"{file}: {format_count(len(parsed_file.requests), 'request')}")
+    if preview is not None:
+        print_section_list_changes(report, preview)
+        if parsed_file.has_hours:
+            print_room_plan(report, preview)
+    print_combined_sections(report.newly_combined_classes)
+    print_import_suggestions(parsed_file, offers_rooms=not options.keep_rooms and report.would_keeping_rooms_matter)
+    lists_unclear_rows = options.show_all or len(parsed_file.skipped_rows) <= _LISTED_UNCLEAR_ROWS_MAX
+    if not lists_unclear_rows:
+        echo(f"{len(parsed_file.skipped_rows)} rows left out, for the reasons below; --show-all lists them")
+    elif parsed_file.skipped_rows:
+        echo(f"{format_count(len(parsed_file.skipped_rows), 'row')} left out:")
+        rows = list(map(_skipped_row, parsed_file.skipped_rows, report.unreadable_rows))
+        kept = ["keeps"] if any(row.rooms for row in report.unreadable_rows) else []
+        print_table(rows, ("line", "program", "group", "hours", *kept, "why"))
+    _print_requests(parsed_file, report, preview, faculties)
+    print_value_summary(parsed_file, () if lists_unclear_rows else parsed_file.row_errors, shows_all=options.show_all)
+    print_notes(report)
+
+
+def _print_requests(
+    parsed_file: RequestImport, report: ImportReport, preview: ListPreview | None, faculties: Mapping[int, str]
+) -> None:
+    """Print the table of new requests. Sections without a room are listed with the plan instead."""
+    kinds = (RowKind.NEW,) if parsed_file.has_hours else (RowKind.NEW, RowKind.UNPLACED)
+    rows = []
+    for index, (request, result) in enumerate(zip(parsed_file.requests, report.rows, strict=True)):
+        if result.kind in kinds:
+            rows.append(
+                _request_row(
+                    request, faculties, _format_request_dates((result.request or request).fit, report.calendar)
+                )
+            )
+            if preview is not None:
+                room = abbreviate_room_ids(result.rooms) or f"{result.status}: {result.reason}"
+                rows[-1] |= {"current": preview.rows[index].had, "room": room}
+    columns = [column for column in COLUMNS if any(row.get(column) is not None for row in rows)]
+    if parsed_file.has_hours and all((request.classrooms, request.labs) == (1, 0) for request in parsed_file.requests):
+        columns = [column for column in columns if column not in _SAME_FOR_ALL]
+    if rows:
+        required_columns = "line", "program", "group", "classrooms", "labs", "seats", "hours", "room", "dates"
+        print_compact_table(rows, columns, keep=required_columns, optional=("needs", "wishes", "current", "also"))
+
+
+def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
+    return {
+        "line": result.line,
+        "program": row.program,
+        "group": row.group,
+        "hours": row.times_text,
+        "keeps": abbreviate_room_ids(result.rooms),
+        "why": result.reason,
+    }
+
+
+def _request_row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
+    requirements = request.fit or ANY
+    seats, needs, preferences, hours, group, weeks, *_ = requirements
+    return {
+        "line": request.line,
+        "faculty": faculties[request.faculty_id],
+        "program": request.program,
+        "group": group or None,
+        "classrooms": request.classrooms,
+        "labs": request.labs,
+        "seats": seats or None,
+        "hours": format_hours_compactly(hours) or None,
+        "weeks": ", ".join(week_texts(weeks)) or None,
+        "needs": ", ".join(needs) or None,
+        "wishes": ", ".join(preferences) or None,
+        "dates": dates or None,
+        "also": ", ".join(requirements.also) or None,
+    }
+
+
+def _format_request_dates(requirements: Requirements | None, calendar: TermCalendar | None) -> str:
+    """Return the dates of an event, or the first and last meeting of a series that is limited to some weeks."""
+    times = booked_times(requirements, calendar) if weeks_in((requirements or ANY).times) else None
+    days = list(dict.fromkeys(str(meeting.day) for meeting in times.occurrences())) if times else []
+    return ", ".join(days) if len(days) <= _LISTED_DATES_MAX else f"{days[0]}..{days[-1]}"

@@ -1,0 +1,126 @@
+"""`aulario undo-import`: take back what an import changed."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from functools import partial
+
+import click
+
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import Principal
+from ops.commands.rooms.bookings.request_prompts import ask_yes_no
+from ops.commands.rooms.correction_submission import ENGLISH, dry_run_option
+from ops.commands.rooms.operator_requests import as_option
+from ops.commands.terminal.exit_codes import OK
+from ops.commands.terminal.options import NAME, cluster_options
+from ops.commands.terminal.output import output_option, print_rows
+from ops.commands.terminal.progress import progress_reporter
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command
+from ops.errors import REFUSED, UNREACHABLE, USAGE, OperationError
+from ops.services.bookings.effect_records import meeting_texts
+from ops.services.imports.errors import ImportInterrupted
+from ops.services.imports.log_access import LocalImportLog
+from ops.services.imports.undo_sending import (
+    preview_undo,
+    send_undo,
+)
+from ops.services.plans import Actor
+from ops.text.actors import person_in_words
+from ops.text.formatting import format_count, format_timestamp, printable_text
+from ops.text.import_undo import import_change_in_words, kept_meetings_in_words
+from ops.text.output_formats import JSON, TABLE
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.import_changes import (
+    ImportChange,
+    ImportChanges,
+)
+
+
+@click.command("undo-import")
+@click.argument("which", metavar="[IMPORT]", type=NAME, required=False)
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@click.option("--whole-term", "is_whole_term", is_flag=True, help="Also undo it for meetings that have ended since.")
+@dry_run_option
+@as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def undo_import(
+    which: str | None,
+    yes: bool,
+    is_whole_term: bool,
+    is_dry_run: bool,
+    principal: Principal,
+    cluster: ClusterOptions,
+    output: str,
+) -> None:
+    """Undo an import: withdraw its new bookings, reverse its changes and reinstate the bookings that it released.
+
+    IMPORT is the import's id or the number of any of its events; the default is the latest import. A booking that was
+    changed since, or whose former room is not free, is listed and left alone. Meetings that have ended since the
+    import stay as they were. Repeat the command if it is interrupted.
+
+    Exit status 0 if everything is undone, 1 if a booking is left alone or the import cannot be undone, 3 if no primary
+    was reached.
+
+    \b
+    Examples:
+      aulario undo-import --dry-run --dir cluster
+      aulario undo-import 1532 --yes
+    """
+    log, actor = LocalImportLog(cluster), Actor.with_key(principal)
+    preview = preview_undo(log, actor, int(which) if which and which.isdecimal() else which, whole_term=is_whole_term)
+    imported, plan = preview.imported, preview.plan
+    echo(printable_text(log.query(partial(_describe_import, imported))), err=True)
+    changes = plan.all_changes()
+    if kept := kept_meetings_in_words(changes, ENGLISH):
+        echo(f"note: {kept} --whole-term would change them too.", err=True)
+    if imported.needs_upgrade:
+        echo(f"note: {ENGLISH('import_undo.not_activated')}", err=True)
+    if is_dry_run or not (yes and plan.steps):
+        _print_changes(changes, output)
+    if is_dry_run or not plan.steps:
+        echo("DRY RUN: nothing was changed" if plan.steps else "nothing is left that can be undone", err=True)
+    else:
+        if not yes and not sys.stdin.isatty():
+            raise OperationError("nothing was changed; add --yes to undo the import", USAGE)
+        if not yes and not ask_yes_no("Undo the import?"):
+            raise click.Abort
+        flags = "--yes", "--whole-term" if is_whole_term else "", cluster.cluster_flag
+        retry_command = pasteable_command("undo-import", [imported.import_id], *flags)
+        try:
+            with progress_reporter("undoing changes") as report:
+                result = send_undo(log, Sender(cluster.load_configuration()), actor, preview, report)
+        except ImportInterrupted as error:
+            raise OperationError(
+                f"the undo is incomplete: {error}; continue with {retry_command}", UNREACHABLE
+            ) from None
+        if result.had_continued:
+            echo("note: the import was still sending; it was stopped, and its later changes are undone too", err=True)
+        changes = result.changes
+        _print_changes(changes if yes else result.refused, output)
+        undone = sum(change.obstacle is None for change in changes)
+        echo(f"{format_count(undone, 'change')} undone, {len(changes) - undone} left alone", err=True)
+    raise click.exceptions.Exit(REFUSED if any(change.obstacle for change in changes) else OK)
+
+
+def _describe_import(imported: ImportChanges, history: RequestHistory) -> str:
+    person = person_in_words(history, imported.first_seq, ENGLISH)
+    moment = format_timestamp(history.ts_us(imported.first_seq))
+    return f"import {imported.import_id} into term {imported.term}, {moment}" + (f", by {person}" if person else "")
+
+
+def _print_changes(changes: Sequence[ImportChange], output: str) -> None:
+    rows = []
+    for change in changes:
+        row = {"name": change.name, "faculty_id": change.faculty_id, "transaction_id": change.transaction_id}
+        if output == JSON:
+            past = () if change.obstacle else meeting_texts(change.past)
+            rows.append(row | {"action": change.action, "obstacle": change.obstacle, "past_meetings": past})
+        else:
+            rows.append(row | {"undo": import_change_in_words(change, ENGLISH)})
+    if rows:
+        print_rows(rows, list(rows[0]), output)

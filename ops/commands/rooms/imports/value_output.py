@@ -1,0 +1,43 @@
+"""Internal: print the summary of a list's values and problems."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import click
+
+from ops.commands.rooms.imports.import_output import LANGUAGE
+from ops.commands.rooms.options.column_output import print_column_table, print_option_hints
+from ops.commands.terminal.wrapping import echo
+from ops.lists.files.diagnostics import Diagnostic
+from ops.lists.request_import import RequestImport
+from ops.lists.request_rows import ROLES
+from ops.lists.values.meanings import REQUEST_MEANINGS
+from ops.text.formatting import printable_text
+from ops.text.import_values import grouped_diagnostics_in_words
+from ops.text.translations import get_translations
+
+_SAY: Final = get_translations(LANGUAGE)
+
+
+def print_value_summary(parsed_file: RequestImport, row_errors: Sequence[Diagnostic], *, shows_all: bool) -> None:
+    """Print the table of columns, and the notes and problems by cause."""
+    columns = parsed_file.column_table.by_priority
+    click.echo()
+    print_column_table(columns, shows_all=shows_all)
+    print_option_hints(columns, ROLES, REQUEST_MEANINGS)
+    for label, diagnostics in (("note", parsed_file.notes), ("PROBLEM", parsed_file.problems), ("unclear", row_errors)):
+        for text in map(str, diagnostics) if shows_all else grouped_diagnostics_in_words(diagnostics, str, _SAY):
+            echo(f"{label:<8} {printable_text(text)}")
+
+
+def print_errors_to_stderr(parsed_file: RequestImport) -> None:
+    for text in grouped_diagnostics_in_words([*parsed_file.problems, *parsed_file.row_errors], str, _SAY):
+        echo(printable_text(text), err=True)
+
+
+def print_answer_notes(parsed_file: RequestImport) -> None:
+    for note in parsed_file.answer_notes:
+        remedy = "; --forget-answers drops them" if note.code in ("kept_meanings", "kept_columns") else ""
+        echo(f"note     {printable_text(str(note))}{remedy}", err=True)

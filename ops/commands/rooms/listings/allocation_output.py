@@ -1,0 +1,309 @@
+"""Print allocations, and changes of allocations, as a table, JSON lines, CSV or a spreadsheet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import date
+from functools import lru_cache
+from itertools import chain
+from operator import attrgetter, or_
+from typing import Any, Final
+
+from ops.commands.rooms.listings.closed_term_note import print_closed_term_note
+from ops.commands.terminal.abbreviations import abbreviate_ids
+from ops.commands.terminal.listing import print_compact_table
+from ops.commands.terminal.output import print_rows, print_table
+from ops.commands.terminal.wrapping import terminal_width
+from ops.config.time_zone import local_datetime
+from ops.services.bookings.placement_fields import (
+    expand_detail_columns,
+    non_empty_columns,
+    non_empty_fields,
+    placement_fields,
+)
+from ops.services.listings import AllocationFilter
+from ops.text.formatting import format_timestamp
+from ops.text.output_formats import JSON, TABLE, XLSX
+from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import get_translations
+from projections.rooms.audit.term_filter import TermFilter
+from projections.rooms.domain.dated_times import RoomPlacement
+from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.booking import BookingStep
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
+from projections.rooms.queries.request_schedules import (
+    Schedule,
+    past_placements_of,
+    schedule_of_booking,
+)
+
+_NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements", "person", "ended_by_person")
+FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
+CHANGE_FIELDS: Final = tuple(name for name in AllocationChange._fields if name not in ("allocation", "since_seq"))
+_PEOPLE: Final = ("person", "ended_by_person", "changed_by_person")
+APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended", "past", *_PEOPLE)
+"""Fields that follow all others, and only if they have a value."""
+CORRECTION_FIELDS: Final = ("corrected", "moved_from", "moved_to")
+OPTIONAL_FIELDS: Final = ("asked_as", "hours", "group", "weeks", *CORRECTION_FIELDS)
+"""Fields that are left out of a JSON object if they are empty."""
+TIME_FIELDS: Final = ("confirmed", "ended", "corrected", "changed", "opened", "closed")
+
+_OWNER: Final = ("term", "faculty", "program", "asked as", "group", "hours", "weeks", "transaction")
+COLUMNS: Final = (*_OWNER, "confirmed", "corrected", "moved from", "classrooms", "labs", "mobile")
+ENDING_COLUMNS: Final = ("state", "moved to", "ended", "by", "reason")
+CHANGE_COLUMNS: Final = ("change", *_OWNER, "what", "changed", "by", "reason")
+OPTIONAL_COLUMNS: Final = frozenset(field.replace("_", " ") for field in OPTIONAL_FIELDS)
+KEPT_COLUMNS: Final = ("id", "change", "program", "group", "hours", "rooms", "mobile", "what", "dates")
+"""Columns that stay in a terminal's table even if every row has the same value."""
+
+# The columns that a terminal shows only if they fit, most important first.
+_DETAILS: Final = ("dates", "person", "confirmed", "corrected", "asked as", "also")
+_ENDED_DETAILS: Final = (
+    "ended", "dates", "past", "id", "faculty", "reason", "ended_by_person", "by", "person", "confirmed", "corrected",
+    "asked as", "also",
+)  # fmt: skip
+_ROOM_HISTORY_DETAILS: Final = (
+    "dates", "past", "state", "moved to", "reason", "person", "ended_by_person", "by", "moved from", "id", "faculty",
+    "corrected", "asked as", "also",
+)  # fmt: skip
+_CHANGE_DETAILS: Final = ("changed", "reason", "changed_by_person", "faculty", "id", "by", "asked as", "also")
+
+ALL_WEEK: Final = "all week"
+
+_REQUIRED_FIELDS: Final = tuple(name for name in FIELDS if name not in OPTIONAL_FIELDS)
+_required_values: Final = attrgetter(*_REQUIRED_FIELDS)
+_optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
+
+
+def print_allocations(
+    history: RequestHistory,
+    allocation_filter: AllocationFilter,
+    output: str,
+    today: date | None,
+    skipped: TermFilter | None = None,
+) -> None:
+    """Print the selected allocations. The fields about corrections appear only if any room was ever moved.
+
+    `skipped` knows the requests that `history` lacks.
+    """
+    allocations = list(allocation_filter.select_allocations(history, today))
+    is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
+    extra_fields = [
+        _date_and_detail_fields(history, allocation, output, today, is_room_history)
+        | non_empty_fields(person=allocation.person, ended_by_person=allocation.ended_by_person)
+        | {"display_name": allocation.display_name}
+        for allocation in allocations
+    ]
+    if output == TABLE:
+        columns = COLUMNS + ENDING_COLUMNS if allocation_filter.include_ended else COLUMNS
+        details = (
+            _ROOM_HISTORY_DETAILS
+            if is_room_history
+            else _ENDED_DETAILS
+            if allocation_filter.include_ended
+            else _DETAILS
+        )
+        _print_table(history, map(_allocation_row, allocations), extra_fields, columns, details, skipped)
+    else:
+        has_changes = history.has_revisions or (skipped is not None and skipped.has_skipped_changes)
+        fields = [name for name in FIELDS if has_changes or name not in CORRECTION_FIELDS]
+        _print_with_extra_fields(map(_allocation_fields, allocations), extra_fields, fields, output)
+    if not allocations:
+        print_notes_on_closed_terms(
+            history, allocation_filter._replace(include_ended=True).select_allocations(history, today)
+        )
+
+
+def print_notes_on_closed_terms(history: RequestHistory, omitted: Iterable[Allocation]) -> None:
+    """Explain an empty result if any of the allocations that `--all` would show ended with its term."""
+    for term in dict.fromkeys(allocation.term for allocation in omitted if allocation.state == CLOSED):
+        print_closed_term_note(history, term, "add --all to see its allocations")
+
+
+def print_changes(
+    history: RequestHistory, changes: Sequence[AllocationChange], output: str, skipped: TermFilter | None = None
+) -> None:
+    """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
+    rows, extra_fields = [], []
+    for change in changes:
+        booking = history.booking_by_number(change.allocation.request)
+        step = BookingStep(booking.at(change.since_seq), booking.at(change.changed_seq))
+        fields = _descriptive_fields(change.allocation, output)
+        if output == TABLE:
+            rows.append(_change_row(change, step))
+        elif booking.revision_seqs or _has_dates(change.allocation):
+            fields |= _dated_change_fields(change, step)
+        extra_fields.append(fields | non_empty_fields(changed_by_person=step.person) | {"display_name": booking.name})
+    if output == TABLE:
+        _print_table(history, rows, extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS, skipped)
+    else:
+        records = (
+            _allocation_fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS}
+            for change in changes
+        )
+        _print_with_extra_fields(records, extra_fields, FIELDS + CHANGE_FIELDS, output)
+
+
+def print_records(records: Iterable[dict[str, Any]], fields: Sequence[str], output: str) -> None:
+    """Print records in the given format. Their timestamps (µs since the Unix epoch) become dates in a spreadsheet."""
+    if output == XLSX:
+        records = (
+            {name: local_datetime(value) if name in TIME_FIELDS and value else value for name, value in record.items()}
+            for record in records
+        )
+    print_rows(records, fields, output)
+
+
+def format_time_cell(ts_us: int | None) -> str | None:
+    return None if ts_us is None else format_timestamp(ts_us)
+
+
+def _print_with_extra_fields(
+    records: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]], columns: Sequence[str], output: str
+) -> None:
+    detail_columns = () if output == JSON else expand_detail_columns(extra_fields)
+    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns, "display_name"]
+    print_records(map(or_, records, extra_fields), columns, output)
+
+
+def _print_table(
+    history: RequestHistory,
+    rows: Iterable[dict[str, Any]],
+    extra_fields: Sequence[dict[str, Any]],
+    columns: Sequence[str],
+    optional_columns: Sequence[str],
+    skipped: TermFilter | None,
+) -> None:
+    detail_columns = expand_detail_columns(extra_fields)
+    table = list(map(or_, rows, extra_fields))
+    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
+    columns = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
+    if terminal_width() is None:
+        print_table(table, columns)
+        return
+    all_ids = chain(history.transaction_ids(), skipped.skipped_ids() if skipped else ())
+    ids = abbreviate_ids((row["transaction"] for row in table), all_ids)
+    for row in table:
+        row.update(id=ids[row["transaction"]], program=row["program name"], hours=row["hours"] or ALL_WEEK)
+    if "hours" not in columns:
+        columns.insert(columns.index("transaction"), "hours")
+    # The id comes first, as in `git log --oneline`, and the rooms directly follow the times.
+    position = columns.index("transaction")
+    columns[position : position + 1] = ("rooms", "mobile") if "classrooms" in columns else ()
+    columns = [name for name in dict.fromkeys(("id", *columns)) if name not in ("classrooms", "labs")]
+    print_compact_table(table, columns, keep=KEPT_COLUMNS, optional=(*optional_columns, *detail_columns))
+
+
+def _date_and_detail_fields(
+    history: RequestHistory, allocation: Allocation, output: str, today: date | None, is_one_room: bool
+) -> dict[str, Any]:
+    """Return an allocation's further names, dates and details. A room's history says nothing about other rooms."""
+    if allocation.requirements is None and not allocation.placements and not allocation.ended:
+        return {}
+    fields = _descriptive_fields(allocation, output)
+    if allocation.ended:
+        past_placements = past_placements_of(history, allocation.request)
+        past_placements = [
+            placement for placement in past_placements if not is_one_room or allocation.has_room(placement.room)
+        ]
+        fields |= non_empty_fields(past="; ".join(placements_in_words(past_placements, None, get_translations("en"))))
+    if not (allocation.placements or _has_dates(allocation)):
+        return fields
+    if is_one_room and allocation.placements:
+        schedule = Schedule(allocation.placements[0].when, allocation.placements, None)
+    else:
+        schedule = schedule_of_booking(history.booking_by_number(allocation.request), today)
+        if is_one_room:
+            schedule = schedule._replace(
+                placements=[RoomPlacement(room, schedule.when) for room in _all_room_ids(allocation)]
+            )
+    dates = schedule_in_words(schedule, get_translations("en"))
+    placements = placement_fields(schedule.placements, schedule.unplaced) if dates and output == JSON else None
+    return fields | non_empty_fields(dates=dates, placements=placements)
+
+
+def _has_dates(allocation: Allocation) -> bool:
+    return bool(allocation.weeks or (allocation.requirements or ANY).schedule)
+
+
+def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
+    details = (allocation.requirements or ANY).details
+    if not (allocation.also or details):
+        return {}
+    return non_empty_fields(
+        also=allocation.also if output == JSON else "; ".join(allocation.also), details=dict(details)
+    )
+
+
+def _dated_change_fields(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
+    """Return an allocation's dates before and after a change, and its amended values."""
+    translate = get_translations("en")
+    amendments = amendments_in_words(step.before.requirements, step.after.requirements, step.after.calendar, translate)
+    return non_empty_fields(
+        dates_before=change.before and schedule_in_words(schedule_of_booking(step.before), translate),
+        dates_after=change.after and schedule_in_words(schedule_of_booking(step.after), translate),
+        amended=change.change != ADDED and "; ".join(amendments),
+    )
+
+
+def _all_room_ids(allocation: Allocation) -> list[str]:
+    return allocation.classrooms + allocation.labs + allocation.mobile
+
+
+def _allocation_fields(allocation: Allocation) -> dict[str, Any]:
+    fields = dict(zip(_REQUIRED_FIELDS, _required_values(allocation), strict=True))
+    if any(optional_values := _optional_values(allocation)):
+        fields.update((name, value) for name, value in zip(OPTIONAL_FIELDS, optional_values, strict=True) if value)
+    return fields
+
+
+@lru_cache(maxsize=4_096)
+def _format_hours_cell(*meetings: str) -> str:
+    return format_hours_compactly(parse_meeting_times(meetings))
+
+
+def _owner_cells(allocation: Allocation) -> dict[str, Any]:
+    new_name = (allocation.requirements or ANY).name
+    return {
+        "term": allocation.term,
+        "faculty": f"{allocation.faculty_id} {allocation.faculty}".rstrip(),
+        "program": f"{allocation.program_id} {new_name or allocation.program}".rstrip(),
+        "program name": new_name or allocation.program,
+        "asked as": allocation.asked_as,
+        "group": None if new_name else allocation.group,
+        "hours": _format_hours_cell(*allocation.hours) if allocation.hours else None,
+        "weeks": ", ".join(allocation.weeks) or None,
+        "transaction": allocation.transaction_id,
+    }
+
+
+def _allocation_row(allocation: Allocation) -> dict[str, Any]:
+    return _owner_cells(allocation) | {
+        "confirmed": format_timestamp(allocation.confirmed),
+        "corrected": format_time_cell(allocation.corrected),
+        "moved from": allocation.moved_from,
+        "rooms": abbreviate_room_ids(allocation.classrooms + allocation.labs),
+        "classrooms": abbreviate_room_ids(allocation.classrooms),
+        "labs": abbreviate_room_ids(allocation.labs),
+        "mobile": abbreviate_room_ids(allocation.mobile),
+        "state": allocation.state,
+        "moved to": allocation.moved_to,
+        "ended": format_time_cell(allocation.ended),
+        "by": allocation.ended_by,
+        "reason": allocation.reason,
+    }
+
+
+def _change_row(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
+    from ops.text.timeline import step_in_words  # slow to import, and needed only for changes
+
+    return _owner_cells(change.allocation) | {
+        "change": change.change,
+        "what": "; ".join(step_in_words(step, get_translations("en"))),
+        "changed": format_timestamp(change.changed),
+        "by": change.changed_by,
+        "reason": change.change_reason,
+    }

@@ -1,0 +1,118 @@
+"""`--add-faculties` and `--add-faculty`: decide in the terminal what to do about the unknown faculties of an import."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from shlex import quote
+from typing import Any
+
+import click
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.principals import OPERATOR
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.errors import REFUSED, OperationError
+from ops.lists.requests import RequestImport
+from ops.log.most_recent_log import query_current_log
+from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
+from ops.services.server_requests import send_directory_change
+from ops.text.formatting import format_count, printable_text
+from projections.rooms.history.store import RequestHistory
+
+
+class FacultiesToAdd:
+    """The faculties that one import adds. They are planned for the preview, and created only when it is confirmed.
+
+    `config` includes the planned faculties. Without the options, a user at a terminal is asked, unless `yes` is set.
+    """
+
+    def __init__(
+        self,
+        cluster: ClusterOptions,
+        config: ClusterConfig,
+        is_requested: bool,
+        confirmed_names: Sequence[str],
+        *,
+        yes: bool,
+    ) -> None:
+        self.config = self._current_config = config
+        self._cluster = cluster
+        self._is_adding_requested = is_requested or bool(confirmed_names)
+        self._confirmed_names = confirmed_names
+        self._may_prompt = not yes and sys.stdin.isatty()
+        self._offer = FacultyOffer((), {})
+        self._is_offer_accepted = False
+
+    def read(self, read: Callable[..., RequestImport], data: bytes, **options: Any) -> RequestImport:
+        """Parse a file with `read`, including the rows of its unknown faculties if those are to be added.
+
+        Raise OperationError if they were requested but cannot be added.
+        """
+        self.config = self._current_config
+        parsed_file = read(data, faculties=self.config.faculty_names(), **options)
+        unknown_names = parsed_file.unknown_faculties
+        used_ids = self._used_faculty_ids() if unknown_names else []
+        self._offer = plan_new_faculties(self.config, used_ids, unknown_names, self._confirmed_names)
+        self._is_offer_accepted = bool(self._offer.names) and self._confirm_offer()
+        if not self._is_offer_accepted:
+            return parsed_file
+        faculties = {**self.config.logged.faculties, **self._offer.names_by_new_id}
+        self.config = replace(self.config, logged=self.config.logged._replace(faculties=faculties))
+        return read(data, faculties=self.config.faculty_names(), **options)
+
+    def _used_faculty_ids(self) -> list[int]:
+        try:
+            return query_current_log(self._cluster, RequestHistory(), lambda history: list(history.faculties))
+        except OperationError:  # no log on this machine; the primary refuses an id that is taken
+            return []
+
+    @property
+    def confirmation_prompt_prefix(self) -> str:
+        """The first words of the confirmation prompt."""
+        return f"Add {_format_faculty_count(self._offer)} and send" if self._is_offer_accepted else "Send"
+
+    def print_offer(self) -> None:
+        """Print to stderr which names look like typos, and which faculties will or could be added."""
+        for line in self._offer_lines():
+            echo(line, err=True)
+
+    def add_accepted_faculties(self) -> None:
+        """Add the accepted faculties, if any. Raise OperationError or KeysError."""
+        if not self._is_offer_accepted:
+            return
+        send_directory_change(self.config, self._offer.to_directory_change, OPERATOR, "add the faculties")
+        echo(f"added {_format_faculty_count(self._offer)} to the cluster", err=True)
+
+    def _confirm_offer(self) -> bool:
+        offer = self._offer
+        if self._is_adding_requested and not offer.can_add:
+            self.print_offer()
+            raise OperationError("no faculty was added, and nothing was sent", REFUSED)
+        if self._is_adding_requested or not (offer.can_add and self._may_prompt):
+            return self._is_adding_requested
+        question = (
+            f"The cluster lacks {_format_faculty_count(offer)}: {printable_text(', '.join(offer.names))}. "
+            "Add to the cluster?"
+        )
+        return click.confirm(question, err=True)
+
+    def _offer_lines(self) -> Iterator[str]:
+        offer = self._offer
+        for name, suggestion in offer.typos.items():
+            remedy = f"correct the file, or create it with --add-faculty {quote(name)}"
+            yield printable_text(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
+        if self._is_offer_accepted:
+            labels = [f"{name} (id {number})" for number, name in offer.names_by_new_id.items()]
+            yield printable_text(f"faculties to add: {', '.join(labels)}")
+        elif offer.error is not None:
+            yield printable_text(f"cannot add the file's unknown faculties: {offer.error}")
+        elif offer.names:
+            yield printable_text(f"the cluster lacks {_format_faculty_count(offer)}: {', '.join(offer.names)}")
+            yield "to create the missing faculties and import their rows, run again with --add-faculties"
+
+
+def _format_faculty_count(offer: FacultyOffer) -> str:
+    return format_count(len(offer.names), "faculty", "faculties")

@@ -1,0 +1,252 @@
+"""Internal: `aulario people`, which manages the people in the log."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+import click
+
+from nodes.rooms import principals
+from nodes.rooms.principals import OPERATOR, PERSON_ROLE_KINDS, Principal
+from ops.cluster.grants.log import grant_from_log
+from ops.commands.cluster.keys import parse_principal
+from ops.commands.log.options import at_option, log_options
+from ops.commands.log.queries import LongestHistory, open_log_source, query_longest_log
+from ops.commands.rooms.options.meeting_times import print_notes
+from ops.commands.terminal.confirmation import ask_confirmation, yes_option
+from ops.commands.terminal.options import cluster_options
+from ops.commands.terminal.output import output_option, print_rows
+from ops.commands.terminal.progress import progress_reporter
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.directory import config_path
+from ops.errors import USAGE, OperationError
+from ops.log.log_point import LogPoint
+from ops.services.outside_accounts import outside_account_notes
+from ops.services.people import faculty_roles, plan_removal, plan_roles, plan_unbinding
+from ops.services.plans import Actor
+from ops.services.server_requests import send_directory_change
+from ops.text.formatting import format_count, printable_text
+from ops.text.output_formats import CSV, JSON, TABLE
+from projections.rooms.directory.events import PersonRemoved
+from projections.rooms.directory.state import Directory
+from projections.rooms.domain.accounts import account_of
+from projections.rooms.history.store import RequestHistory
+
+if TYPE_CHECKING:
+    from ops.services.erasure.order import ErasurePreview
+
+_NO_ROLE: Final = "none"
+_SHORT_ROLES: Final = {
+    "operator": "operator:local", "auditor": "auditor:local", "reader": "auditor:local", "lecturer": "requester",
+}  # fmt: skip
+
+_key_option = click.option(
+    "--key",
+    type=parse_principal,
+    default=str(OPERATOR),
+    show_default=True,
+    metavar="PRINCIPAL",
+    help="Authenticate as this operator.",
+)
+
+
+def _parse_account(text: str) -> str:
+    if account := account_of(text):
+        return account
+    raise click.BadParameter(f"{text!r} is not an account; enter a full address in ASCII, such as ana@example.edu")
+
+
+@click.group()
+def people() -> None:
+    """Manage the roles of people who sign in with the university's account.
+
+    Run these commands on a server's machine. A change applies on every machine, without a restart.
+
+    \b
+    Examples:
+      aulario people add luis@example.edu --as faculty:1 --dir cluster
+      aulario people list --dir cluster
+    """
+
+
+@people.command()
+@click.argument("account", type=_parse_account)
+@click.option(
+    "--as",
+    "role_names",
+    multiple=True,
+    required=True,
+    metavar="PRINCIPAL",
+    help="The role: operator, reader, lecturer, faculty:ID for a coordinator, or none. May be repeated.",
+)
+@_key_option
+@cluster_options
+def add(account: str, role_names: tuple[str, ...], key: Principal, cluster: ClusterOptions) -> None:
+    """Give ACCOUNT exactly these roles, and unblock it if it was removed.
+
+    The account stays in the log until it is erased. With --as none, aulario.toml decides what the person may do.
+
+    \b
+    Examples:
+      aulario people add ana@example.edu --as operator --dir cluster
+      aulario people add luis@example.edu --as faculty:1 --as faculty:2 --dir cluster
+    """
+    config = cluster.load_configuration()
+    directory = _read_directory(cluster)
+    faculties = {**config.faculty_names(), **directory.faculties}
+    plan = plan_roles(Actor.with_key(key), account, _parse_roles(role_names, faculties), faculties)
+    send_directory_change(config, plan.command, plan.role, f"add {account}")
+    roles = plan.command.roles
+    echo(f"Roles of {account}: {', '.join(roles) or _NO_ROLE}")
+    print_notes(outside_account_notes(config, [account]))
+    if lost_roles := [role for role in directory.person(account).roles if role not in roles]:
+        echo(f"No longer: {', '.join(lost_roles)}. Existing links and tokens keep their own roles.")
+
+
+@people.command("list")
+@log_options
+@at_option
+@output_option(TABLE, JSON, CSV)
+def list_people(cluster: ClusterOptions, at: LogPoint | None, output: str) -> None:
+    """List the accounts in the log, with their roles and whether they are blocked or bound.
+
+    \b
+    Examples:
+      aulario people list --dir cluster
+      aulario people list /backups/aulario --at "2026-08-03 14:30"
+    """
+    rows = []
+    for person in _read_directory(cluster, at).list_people():
+        shown = _without_implied_programs(person.roles) if output == TABLE else list(person.roles)
+        roles = shown if output == JSON else ", ".join(shown)
+        is_bound = bool(person.subject_hash)
+        rows.append({"account": person.account, "as": roles, "blocked": person.is_blocked, "bound": is_bound})
+    print_rows(rows, ("account", "as", "blocked", "bound"), output)
+
+
+@people.command()
+@click.argument("account", type=_parse_account)
+@click.option("--keep-created", is_flag=True, help="Keep the tokens and unused links that the person created.")
+@_key_option
+@cluster_options
+def remove(account: str, keep_created: bool, key: Principal, cluster: ClusterOptions) -> None:
+    """Block ACCOUNT, end its sessions and grants, and withdraw its pending requests.
+
+    Its classes and confirmed bookings remain, and `aulario today` lists the future ones. The tokens and unused links
+    that the person created end too, because the person has seen their secrets.
+
+    \b
+    Example:
+      aulario people remove luis@example.edu --dir cluster
+    """
+    directory = _read_directory(cluster)
+    kept_grants = directory.grants_ended_by(PersonRemoved(account)) if keep_created else ()
+    plan = plan_removal(Actor.with_key(key), account, [grant.id for grant in kept_grants])
+    send_directory_change(cluster.load_configuration(), plan.command, plan.role, f"remove {account}")
+    click.echo(f"Removed {account}, who can no longer sign in.")
+    ended_grants = directory.grants_ended_by(plan.command)
+    for grant in ended_grants:
+        click.echo(f"Revoked {printable_text(grant_from_log(grant).describe())}")
+    click.echo("`aulario today` lists any future classes and bookings of theirs.")
+    if account not in directory.people and not ended_grants:
+        echo("note: this account had no logged role, link or token; check its spelling", err=True)
+
+
+@people.command()
+@click.argument("account", type=_parse_account)
+@click.option("--name", "names", multiple=True, metavar="TEXT", help="Also erase this name. Repeat for each spelling.")
+@yes_option
+@_key_option
+@cluster_options
+def erase(account: str, names: tuple[str, ...], yes: bool, key: Principal, cluster: ClusterOptions) -> None:
+    """Show what an erasure of ACCOUNT would change, remove the person, and order the erasure.
+
+    Nothing is erased until you stop the cluster and run aulario erase on each machine. Until then, aulario people add
+    cancels the order.
+
+    \b
+    Example:
+      aulario people erase ana@example.edu --name "Ana Ruiz" --name "Ruiz, Ana" --dir cluster
+    """
+    from ops.services.erasure.order import plan_erasure, preview_erasure, require_erasable_configuration  # slow
+
+    config, actor = cluster.load_configuration(), Actor.with_key(key)
+    plan = plan_erasure(actor, account, names)
+    require_erasable_configuration(config, cluster.config_file or config_path(cluster.directory), account)
+    with open_log_source(cluster) as source:
+        preview = preview_erasure(source.data_dir, plan.command, progress_reporter)
+    _print_erasure_preview(account, preview)
+    ask_confirmation(f"Remove {account} and order the erasure?", yes)
+    if not preview.directory.person(account).is_blocked:  # a second removal would end the grants that the first kept
+        send_directory_change(config, plan_removal(actor, account).command, plan.role, f"remove {account}")
+    order_seq = send_directory_change(config, plan.command, plan.role, "order the erasure")
+    click.echo(f"Removed {account}, and logged erasure order {order_seq}.")
+    echo(f"Next: stop the cluster, run `aulario erase {order_seq}` on every machine, and start the cluster.")
+
+
+def _print_erasure_preview(account: str, preview: ErasurePreview) -> None:
+    events, texts = format_count(preview.mention_count, "event"), format_count(preview.own_text_count, "text")
+    echo(f"The address or a name would be erased from {events}, and {texts} that the person wrote would become *.")
+    if not preview.mention_count:
+        echo("note: the log does not mention this person; check the spelling", err=True)
+    if preview.matches:
+        click.echo("These texts match. Check that none is about another person:")
+    for text, count in sorted(preview.matches.items()):
+        click.echo(f"  {count:>4}  {printable_text(text)}")
+    is_removed = preview.directory.person(account).is_blocked
+    if not is_removed and (grants := preview.directory.grants_ended_by(PersonRemoved(account))):
+        echo("These would be revoked. To keep those that the person created, run `people remove --keep-created` first:")
+        for grant in grants:
+            click.echo(f"  {printable_text(grant_from_log(grant).describe())}")
+    echo(
+        "An erased address is no longer blocked: first disable it at the identity provider, the proxy and the "
+        "messenger. Also remove the person from your course lists, or the next import restores the address and name."
+    )
+
+
+@people.command()
+@click.argument("account", type=_parse_account, required=False)
+@click.option("--all", "is_for_all", is_flag=True, help="Clear all bindings, for a new identity provider.")
+@_key_option
+@cluster_options
+def unbind(account: str | None, is_for_all: bool, key: Principal, cluster: ClusterOptions) -> None:
+    """Let another user of the identity provider sign in as ACCOUNT.
+
+    That user gets the account's roles and bookings. The previous user's sessions end.
+
+    \b
+    Example:
+      aulario people unbind luis@example.edu --dir cluster
+    """
+    if bool(account) == is_for_all:
+        raise OperationError("give either ACCOUNT or --all", USAGE)
+    plan = plan_unbinding(LongestHistory(cluster), Actor.with_key(key), account)
+    send_directory_change(cluster.load_configuration(), plan.command, plan.role, "clear the binding")
+    click.echo(f"Cleared the binding of {account or 'every account'}.")
+
+
+def _without_implied_programs(roles: Sequence[str]) -> list[str]:
+    implied = {f"program:{role.removeprefix('faculty:')}/*" for role in roles if role.startswith("faculty:")}
+    return [role for role in roles if role not in implied]
+
+
+def _read_directory(cluster: ClusterOptions, at: LogPoint | None = None) -> Directory:
+    return query_longest_log(cluster, RequestHistory(), lambda history: history.directory, quiet=at is None, at=at)
+
+
+def _parse_roles(names: Sequence[str], faculties: Mapping[int, str]) -> list[Principal]:
+    roles = [_parse_role(name, faculties) for name in names if name != _NO_ROLE]
+    if _NO_ROLE in names and roles:
+        raise OperationError("none cannot be combined with another role; give only the other role", USAGE)
+    return roles
+
+
+def _parse_role(name: str, faculties: Mapping[int, str]) -> Principal:
+    with suppress(ValueError):
+        if (role := principals.principal(_SHORT_ROLES.get(name, name))).kind in PERSON_ROLE_KINDS:
+            return role
+    known = faculty_roles(faculties)
+    raise OperationError(f"{name!r} is not a role; use operator, reader, lecturer, none, {known}", USAGE)

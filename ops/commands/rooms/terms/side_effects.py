@@ -1,0 +1,31 @@
+"""Internal: name what a `term` command did besides what it was asked to do."""
+
+from __future__ import annotations
+
+from nodes.rooms.wire.messages import Receipt
+from ops.commands.rooms.operator_requests import ReplyDetails
+from ops.services.terms.term_warnings import term_warnings
+from ops.text.formatting import format_count, printable_text
+from ops.text.translations import get_translations
+from projections.rooms.history.store import RequestHistory
+
+
+def with_side_effects(
+    details: ReplyDetails, history: RequestHistory, name: str, receipt: Receipt | None
+) -> ReplyDetails:
+    """Add `opened` and `warnings` to the details of a successful command."""
+    term, rules, notes = history.terms.get(name), history.rules(name), []
+    is_new = False
+    if term is not None and receipt is not None:
+        # The events of one command are in one batch, and share its time.
+        is_new = history.ts_us(term.opened_seq) == history.ts_us(receipt.seq)
+        if is_new:
+            rooms = format_count(len(term.catalog.current_rooms), "sample room" if term.catalog.is_sample else "room")
+            notes.append(f"note: opened the new term {name} with {rooms}{'' if rules else ' and no rules'}")
+        if history.is_published(name, receipt.seq - 1) != (is_published := history.is_published(name, receipt.seq)):
+            effect = "now see the term" if is_published else "do not see the term; to show it, use --publish"
+            notes.append(f"note: lecturers, visitors and calendar feeds {effect}")
+    warnings = list(term_warnings(history, name, get_translations("en")))
+    notes += [f"warning: {warning}" for warning in warnings]
+    fields = {**details.fields, "opened": is_new, "warnings": warnings}
+    return ReplyDetails(fields, [*details.lines, *map(printable_text, notes)])

@@ -1,0 +1,92 @@
+"""`aulario term close`: close a term permanently."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from es.errors import LogError
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import CloseRequest
+from ops.commands.rooms.operator_requests import (
+    ReplyOptions,
+    as_option,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
+from ops.commands.terminal.confirmation import ask_confirmation, yes_option
+from ops.commands.terminal.options import NAME, cluster_options
+from ops.commands.terminal.output import output_option
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command
+from ops.errors import OperationError
+from ops.log.most_recent_log import query_current_log
+from ops.services.logged_settings import current_configuration
+from ops.services.plans import Actor
+from ops.services.terms.lifecycle import plan_closing, preview_closing
+from ops.text.formatting import format_count, printable_text
+from ops.text.output_formats import JSON, TABLE
+from projections.rooms.history.store import RequestHistory
+
+
+@click.command()
+@click.argument("name", metavar="TERM", type=NAME)
+@yes_option
+@as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, output: str) -> None:
+    """Close TERM permanently. Requires an operator's key.
+
+    The term's allocations end, its pending proposals are canceled, the servers forget its transactions, and its name
+    can never be reused. The log keeps the full history.
+
+    In a terminal, the command shows what would end and asks for confirmation; without one it does not ask. It prints
+    what ended, and prints the same if it is repeated.
+
+    Exit status 0 if the term is closed, 1 if that is refused, 3 if no primary was reached or the outcome is unknown,
+    130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
+
+    \b
+    Examples:
+      aulario term close 2025-2 --dir cluster
+      aulario term close 2025-2 --as operator:ana --yes -o json
+    """
+    request = plan_closing(Actor.with_key(principal), name).command
+    cluster_flags = cluster.cluster_flag
+    validate_request(request, principal)
+    options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster_flags, output)
+    config = current_configuration(cluster)
+    if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _describe_closing_effect(name, cluster)):
+        echo(effect, err=True)
+        ask_confirmation(f"Close term {printable_text(name)} permanently? It cannot be reopened.", yes=False)
+    send_and_print_reply(config, request, principal, options)
+
+
+def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:
+    """Describe what closing a term would end, according to the log on this machine. Return None if it is closed."""
+
+    def describe_from_history(history: RequestHistory) -> str | None:
+        term = history.terms.get(name)
+        if term is None:
+            return f"The log on this machine has no term {printable_text(name)}."
+        if term.closed_seq is not None:
+            return None
+        effects = preview_closing(history, name)
+        allocations, rooms = format_count(effects.allocations, "allocation"), format_count(effects.rooms, "room")
+        proposals = format_count(effects.proposals, "pending proposal")
+        return f"Closing term {printable_text(name)} ends {allocations} in {rooms}, and {proposals}."
+
+    try:
+        return query_current_log(cluster, RequestHistory(), describe_from_history)
+    except (OperationError, LogError, PermissionError):
+        return (
+            f"Closing term {printable_text(name)} ends all of its allocations; this machine has no log to count them."
+        )
+
+
+def _retry_command(request: CloseRequest, cluster_flags: str, principal: Principal) -> str:
+    return pasteable_command("term close", [request.term], cluster_flags, principal_retry_option(principal))

@@ -1,0 +1,32 @@
+"""The `aulario term` command group."""
+
+from __future__ import annotations
+
+import click
+
+from ops.commands.terminal.lazy_group import LazyGroup
+
+
+@click.group(
+    cls=LazyGroup,
+    lazy={
+        "close": "ops.commands.rooms.terms.term_close:close",
+        "dates": "ops.commands.rooms.terms.term_dates:term_dates",
+        "list": "ops.commands.rooms.listings.allocations:list_terms",
+        "open": "ops.commands.rooms.terms.term_open:open_term",
+        "rules": "ops.commands.rooms.terms.term_rules:term_rules",
+        "use": "ops.commands.rooms.terms.term_use:use",
+        "zone": "ops.commands.rooms.terms.term_zone:term_zone",
+    },
+)
+def term() -> None:
+    """List terms, open a term with a room file, set its dates, rules and time zone, make it current, or close it.
+
+    \b
+    Examples:
+      aulario term open 2026-1 --rooms rooms.xlsx --dir cluster
+      aulario term dates 2026-1 2026-01-19 2026-05-29 --dir cluster
+      aulario term use 2026-1 --dir cluster
+      aulario term list --dir cluster
+      aulario term close 2025-2 --dir cluster
+    """

@@ -1,0 +1,196 @@
+"""`aulario term dates`: show or set the first day, last day and breaks of a term."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import date
+from functools import partial
+from typing import Final, NoReturn
+
+import click
+
+from nodes.rooms.configured_machine import configured_calendars
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import Receipt
+from ops.commands.log.queries import query_longest_log
+from ops.commands.rooms.correction_submission import (
+    build_effect_details,
+    dry_run_on_local_log,
+    dry_run_option,
+    print_dry_run,
+)
+from ops.commands.rooms.operator_requests import (
+    ReplyDetails,
+    ReplyOptions,
+    as_option,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
+from ops.commands.rooms.options.term_dates import parse_break_option, parse_date_option, read_calendar
+from ops.commands.rooms.terms.side_effects import with_side_effects
+from ops.commands.terminal.options import NAME, cluster_options
+from ops.commands.terminal.output import output_option, print_json
+from ops.commands.terminal.wrapping import terminal_width
+from ops.commands.web.command import warn_if_zone_is_unknown
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.config.time_zone import today
+from ops.errors import REFUSED, OperationError
+from ops.log.committed_history import read_once_committed
+from ops.log.most_recent_log import query_current_log
+from ops.services.bookings.correction_effects import applied_effects
+from ops.services.logged_settings import current_configuration
+from ops.services.plans import Actor
+from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
+from ops.services.terms.term_dates import calendar_json_fields, find_term_calendar, format_term_break
+from ops.text.formatting import format_count, printable_text
+from ops.text.output_formats import JSON, TABLE
+from projections.rooms.commands import SetTermDates
+from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import Break, TermCalendar
+from projections.rooms.history.store import RequestHistory
+
+SHOWN_MAX: Final = 20
+
+
+@click.command("dates")
+@click.argument("name", metavar="TERM", type=NAME)
+@click.argument("first", type=parse_date_option, required=False)
+@click.argument("last", type=parse_date_option, required=False)
+@click.option(
+    "--pause",
+    "breaks",
+    type=parse_break_option,
+    multiple=True,
+    metavar='"DATE[..DATE] NAME"',
+    help="Add a break, such as a holiday or an exam week. May be repeated.",
+)
+@click.option(
+    "--drop-pause",
+    "drops",
+    type=parse_date_option,
+    multiple=True,
+    metavar="DATE",
+    help="Remove the break that begins on this day. May be repeated.",
+)
+@dry_run_option
+@as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def term_dates(
+    name: str,
+    first: date | None,
+    last: date | None,
+    breaks: tuple[Break, ...],
+    drops: tuple[date, ...],
+    is_dry_run: bool,
+    principal: Principal,
+    cluster: ClusterOptions,
+    output: str,
+) -> None:
+    """Show or set the first day, last day and breaks of TERM.
+
+    Dates are written YYYY-MM-DD, and ranges include both ends. Weekly meetings do not take place during a break, so
+    their rooms are free; a booking for a date in a break does take place. Existing breaks are kept unless you drop
+    them.
+
+    With only TERM, the dates are read from the log on this machine. Changing them requires an operator's key, and opens
+    the term if necessary. A change is refused if a room would be booked twice or used while closed, or if it would
+    shift or drop bookings for specific dates. The command lists the meetings that sections gain and lose.
+
+    Exit status 0 if the term has these dates, 1 if the servers refuse, 3 if no primary was reached or the outcome is
+    unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
+
+    \b
+    Examples:
+      aulario term dates 2026-2 2026-08-31 2026-12-18 --pause "2026-09-07 Labor Day"
+      aulario term dates 2026-2 --pause "2026-11-23..2026-11-27 Thanksgiving recess"
+      aulario term dates 2026-2 --drop-pause 2026-09-07 --dir cluster
+      aulario term dates 2026-2
+    """
+    if first is not None and last is None:
+        raise click.UsageError("give both FIRST and LAST, or neither")
+    if first is None and not breaks and not drops:
+        _print_term_dates(name, read_calendar(cluster, name, query_longest_log), cluster, output)
+        return
+    start, end = (None, None) if first is None else (str(first), str(last))
+    pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
+    request = plan_dates(
+        Actor.with_key(principal), name, DateChange(start, end, pauses, tuple(map(str, drops)))
+    ).command
+    validate_request(request, principal)
+    command = dates_command(request, str(principal))
+    if is_dry_run:
+        _preview_and_exit(command, cluster, output)
+    retry_command = pasteable_command(
+        "term dates",
+        [name, *filter(None, (start, end))],
+        *(pasteable_option("--pause", format_term_break(term_break)) for term_break in breaks),
+        *(pasteable_option("--drop-pause", day) for day in drops),
+        cluster.cluster_flag,
+        principal_retry_option(principal),
+    )
+    options = ReplyOptions(retry_command, cluster.cluster_flag, output)
+    config = current_configuration(cluster)
+    warn_if_zone_is_unknown()
+    send_and_print_reply(
+        config,
+        request,
+        principal,
+        options,
+        partial(_read_change_details, command, cluster, output),
+    )
+
+
+def _print_term_dates(term_name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
+    if output == JSON:
+        print_json({"term": term_name, **calendar_json_fields(calendar)})
+    elif calendar is None:
+        command = pasteable_command("term dates", [term_name, "FIRST", "LAST"], cluster.cluster_flag)
+        click.echo(f"Term {printable_text(term_name)} has no dates. To set them, run:\n  {command}")
+    else:
+        click.echo("\n".join((f"term         {printable_text(term_name)}", *_calendar_lines(calendar))))
+
+
+def _preview_and_exit(command: SetTermDates, cluster: ClusterOptions, output: str) -> NoReturn:
+    result = dry_run_on_local_log(cluster, command)
+    if (refusal := result.refusal) is not None:
+        raise OperationError(printable_text(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
+
+    def read_new_calendar(history: RequestHistory) -> TermCalendar:
+        return changed_calendar(find_term_calendar(history, command.term, term_calendars), command)
+
+    term_calendars = configured_calendars(cluster.load_configuration())
+    calendar = query_current_log(cluster, RequestHistory(), read_new_calendar)
+    print_dry_run({"semester": command.term}, _build_reply_details(calendar, result.effects, output), output)
+
+
+def _read_change_details(
+    command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None
+) -> ReplyDetails:
+    """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
+    seq, day = 0 if receipt is None else receipt.seq, today()
+
+    def read_details(history: RequestHistory) -> ReplyDetails | None:
+        if (calendar := find_term_calendar(history, command.term, {})) is None:
+            return None
+        details = _build_reply_details(calendar, applied_effects(history, command, seq, day), output)
+        return with_side_effects(details, history, command.term, receipt)
+
+    return read_once_committed(cluster, receipt, read_details) or build_effect_details(None, output)
+
+
+def _build_reply_details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+    # A new holiday may affect every section of the term, which would push the result off the screen.
+    visible_effects = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
+    fields, lines = build_effect_details(visible_effects, output)
+    if omitted_count := len(effects or ()) - len(visible_effects or ()):
+        lines = [*lines, f"and {format_count(omitted_count, 'more section')}; -o json or a pipe lists them all"]
+    return ReplyDetails({**calendar_json_fields(calendar), **fields}, [*_calendar_lines(calendar), *lines])
+
+
+def _calendar_lines(calendar: TermCalendar) -> list[str]:
+    dates = f"dates        {calendar.first} to {calendar.last} ({format_count(calendar.week_count, 'week')})"
+    return [dates, *(f"break        {printable_text(format_term_break(term_break))}" for term_break in calendar.breaks)]

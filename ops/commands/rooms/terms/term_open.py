@@ -1,0 +1,219 @@
+"""`aulario term open`: open a term with the rooms in a file, or replace the rooms of an open term."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from es.errors import LogError
+from es.name_validation import normalize_nfc
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.schema import Receipt
+from ops.commands.rooms.operator_requests import (
+    ReplyDetails,
+    ReplyOptions,
+    as_option,
+    principal_retry_option,
+    send_and_print_reply,
+    validate_request,
+)
+from ops.commands.rooms.options.import_files import (
+    pasteable_room_options,
+    print_room_file_summary,
+    read_room_file,
+    room_list_options,
+)
+from ops.commands.rooms.terms.side_effects import with_side_effects
+from ops.commands.terminal.abbreviations import room_list
+from ops.commands.terminal.confirmation import ask_confirmation, yes_option
+from ops.commands.terminal.options import FILE_THERE, NAME, cluster_options
+from ops.commands.terminal.output import output_option
+from ops.commands.terminal.wrapping import echo
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.errors import REFUSED, OperationError
+from ops.log.committed_history import read_once_committed
+from ops.services.logged_settings import current_configuration
+from ops.services.plans import Actor, LocalHistory
+from ops.services.terms.opening import (
+    RoomListEffects,
+    TermRoomList,
+    allocations_released_by,
+    plan_opening,
+    preview_room_list,
+)
+from ops.text.formatting import format_count, printable_text
+from ops.text.output_formats import JSON, TABLE
+from projections.rooms.queries.catalog_preview import CatalogPreview
+from projections.rooms.queries.requests import RequestLifecycle
+
+Names = tuple[tuple[str, str], ...]
+
+
+def describe_released_allocations(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
+    """Describe the allocations that a successful command released. In JSON, `released` is null if they are unknown."""
+    released_requests = (
+        () if receipt is None else read_once_committed(cluster, receipt, partial(allocations_released_by, receipt.seq))
+    )
+    if released_requests is None:
+        list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
+        echo(
+            "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
+            f"so list them on a server with `{list_command}`",
+            err=True,
+        )
+        return ReplyDetails({"released": None}, ())
+    lines = [f"released     {describe_allocation(lifecycle)}" for lifecycle in released_requests]
+    return ReplyDetails({"released": list(map(_allocation_json_fields, released_requests))}, lines)
+
+
+def _read_change_details(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
+    details = describe_released_allocations(cluster, term, receipt)
+    if details.fields["released"] is None:  # do not wait for the log a second time
+        return details
+    add_side_effects = partial(with_side_effects, details, name=term, receipt=receipt)
+    return read_once_committed(cluster, receipt, add_side_effects) or details
+
+
+def _parse_rename(value: str) -> tuple[str, str]:
+    """Parse a room rename, `--renamed OLD=NEW`. Raise click.BadParameter."""
+    old, _, new = map(str.strip, normalize_nfc(value).partition("="))
+    if not (old and new):
+        raise click.BadParameter(f"{value!r} must be OLD=NEW")
+    return old, new
+
+
+@click.command("open")
+@click.argument("name", metavar="TERM", type=NAME)
+@click.option("--rooms", "file", type=FILE_THERE, required=True, metavar="FILE", help="A CSV file or spreadsheet.")
+@room_list_options
+@click.option(
+    "--renamed",
+    type=_parse_rename,
+    multiple=True,
+    metavar="OLD=NEW",
+    help="The room OLD is named NEW in the file. May be repeated.",
+)
+@click.option("--keep-allocations", is_flag=True, help="Refuse rather than release allocations of sample rooms.")
+@yes_option
+@as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def open_term(
+    name: str,
+    file: Path,
+    renamed: Names,
+    keep_allocations: bool,
+    yes: bool,
+    principal: Principal,
+    cluster: ClusterOptions,
+    output: str,
+    **read_options: Any,
+) -> None:
+    """Open TERM with the rooms in a file. Requires an operator's key.
+
+    If the term is already open, its rooms are replaced. The file must then include every allocated room, except sample
+    rooms, whose allocations are released and listed (in JSON, under `released`).
+
+    The command shows how the file is interpreted, as `aulario room check` does, and asks for confirmation. It also asks
+    if an allocated room seems to have been renamed; with --yes, use --renamed instead.
+
+    Exit status 0 if the term has these rooms, 1 if the file has a problem or the servers refuse, 3 if no primary was
+    reached or the outcome is unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
+
+    \b
+    Examples:
+      aulario term open 2026-2 --rooms rooms.xlsx --dir cluster
+      aulario term open 2026-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
+    """
+    config = current_configuration(cluster)
+    faculties = config.faculty_names()
+    room_import = read_room_file(file, faculties, ask=not yes, **read_options)
+    if output != JSON:
+        print_room_file_summary(file, room_import)
+    if room_import.catalog is None:
+        raise OperationError(f"{file}: {format_count(len(room_import.problems), 'problem')}; nothing was sent", REFUSED)
+    rooms = TermRoomList(name, room_import.catalog, renamed)
+    effects = None if yes else _preview_on_local_log(rooms, cluster)
+    if effects is not None and effects.changes is not None:
+        if effects.changes.is_sample and not keep_allocations:
+            _print_requests_losing_rooms(effects.losing, output)
+            keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
+        renamed = (*renamed, *_confirm_renames(effects.changes))
+    rooms = rooms._replace(renamed=renamed)
+    request = plan_opening(Actor.with_key(principal), rooms, may_release=not keep_allocations).command
+    validate_request(request, principal)
+    ask_confirmation(f"Give term {printable_text(name)} these {format_count(len(room_import.rooms), 'room')}?", yes)
+    cluster_flags = cluster.cluster_flag
+    retry_command = pasteable_command(
+        "term open",
+        [name],
+        pasteable_option("--rooms", file),
+        *pasteable_room_options(room_import, **read_options),
+        *(pasteable_option("--renamed", f"{old}={new}") for old, new in renamed),
+        "--keep-allocations" if keep_allocations else "",
+        "--yes",
+        cluster_flags,
+        principal_retry_option(principal),
+    )
+    send_and_print_reply(
+        config,
+        request,
+        principal,
+        ReplyOptions(retry_command, cluster_flags, output),
+        partial(_read_change_details, cluster, name),
+    )
+
+
+def _preview_on_local_log(rooms: TermRoomList, cluster: ClusterOptions) -> RoomListEffects | None:
+    """Return None if no log is readable here; the servers then refuse ambiguous changes."""
+    try:
+        return LocalHistory(cluster).query(partial(preview_room_list, rooms=rooms))
+    except (OperationError, LogError, PermissionError):
+        return None
+
+
+def _print_requests_losing_rooms(lifecycles: Sequence[RequestLifecycle], output: str) -> None:
+    loss_text = (
+        f": {format_count(len(lifecycles), 'request')} {'loses its' if len(lifecycles) == 1 else 'lose their'} rooms"
+    )
+    echo(f"These rooms replace the sample rooms{loss_text if lifecycles else ''}.", err=True)
+    for lifecycle in lifecycles:
+        echo(f"  {describe_allocation(lifecycle)}", err=output == JSON)
+
+
+def _confirm_renames(preview: CatalogPreview) -> Names:
+    """Ask the user to confirm apparent room renames.
+
+    Return the confirmed (old, new) names. Raise click.UsageError if there is no terminal to ask on.
+    """
+    questions = [(printable_text(old), printable_text(new)) for old, new in preview.questions.items()]
+    if len(questions) == 1:
+        [(old, new)] = questions
+        ask_confirmation(f"Was the allocated room {old} renamed to {new}?", yes=False)
+    elif questions:
+        for old, new in questions:
+            echo(f"  {old} -> {new}", err=True)
+        ask_confirmation(f"Were these {len(questions)} allocated rooms renamed as shown?", yes=False)
+    return tuple(preview.questions.items())
+
+
+def describe_allocation(lifecycle: RequestLifecycle) -> str:
+    """Return an allocation's program, rooms and transaction on one line."""
+    transaction = f"transaction {lifecycle.transaction_id} of faculty {lifecycle.faculty_id}"
+    return printable_text(f"{lifecycle.display_label}: {room_list(lifecycle.rooms)} ({transaction})")
+
+
+def _allocation_json_fields(lifecycle: RequestLifecycle) -> dict[str, Any]:
+    return {
+        "transaction_id": lifecycle.transaction_id,
+        "faculty_id": lifecycle.faculty_id,
+        "program": lifecycle.program,
+        "group": lifecycle.group or None,
+        "rooms": list(lifecycle.rooms),
+        "display_name": lifecycle.display_label,
+    }

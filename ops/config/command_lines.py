@@ -1,0 +1,42 @@
+"""Format `aulario` commands that users can paste into a shell."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+
+
+def format_cluster_flag(directory: Path, config_file: Path | None) -> str:
+    """Return the `--dir` or `--config` option that selects a cluster, quoted for a shell."""
+    return pasteable_option("--config", config_file) if config_file else pasteable_option("--dir", directory)
+
+
+def pasteable_option(name: str, value: object) -> str:
+    """Return an option and its value, quoted for a shell. A value that starts with `-` is attached with `=`."""
+    text = str(value)
+    return f"{name}{'=' if text.startswith('-') else ' '}{shlex.quote(text)}"
+
+
+def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> str:
+    """Return an `aulario` command line that can be pasted into a shell.
+
+    Empty `options` are omitted. If an argument starts with `-`, all arguments go last, after `--`.
+    """
+    texts = [str(argument) for argument in arguments]
+    quoted_arguments, present_options = [shlex.quote(text) for text in texts], [option for option in options if option]
+    if any(text.startswith("-") for text in texts):
+        return " ".join(["aulario", verb, *present_options, "--", *quoted_arguments])
+    return " ".join(["aulario", verb, *quoted_arguments, *present_options])
+
+
+def unreachable_cluster_advice(cluster_option: str) -> tuple[str, ...]:
+    """Return the lines that suggest how to start or diagnose an unreachable cluster."""
+    up_option = cluster_option if cluster_option.startswith("--dir") else "--dir DIRECTORY"  # `up` has no --config
+    return (
+        "To start the whole cluster, run:",
+        f"  aulario up {up_option}",
+        "To see which processes are missing, and which keys are allowed, run:",
+        f"  aulario status {cluster_option}",
+        f"  aulario keys list {cluster_option}",
+    )

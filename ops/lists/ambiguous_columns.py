@@ -1,0 +1,189 @@
+"""Resolve the columns of a request file whose meaning depends on their cells, their neighbors or the options."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from ops.lists.faculty_lookup import FacultyResolver
+from ops.lists.files.diagnostics import Diagnostic
+from ops.lists.request_rows import ACCOUNTS, CRN, PROGRAM, SECTIONS, WEEKS
+from ops.lists.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from ops.lists.tables.columns import (
+    DAYS,
+    FACULTY,
+    FROM,
+    HOURS,
+    IGNORED,
+    SEATS,
+    UNTIL,
+    Column,
+    cell_at,
+    field_for_title,
+    has_row_numbers,
+    truncate_for_message,
+)
+from ops.lists.tables.table_detection import DetectedTable
+
+_SUBJECT_WORDS: Final = word_set("subj subject dept department prefix materia")
+_SUBJECT_CODE: Final = re.compile(r"[A-Z][A-Z &/-]{0,7}|[A-Za-z]{2,4}")
+_COURSE_NUMBER: Final = re.compile(r"\d{3,4}[A-Z]{0,2}")
+_COURSE_NUMBER_TITLES: Final = frozenset(
+    ("#", "no", "num", "numb", "nr", "numero", "n", "nº", "crs", "crs no", "crs num", "crs nbr", "cat", "cat no",
+     "cat nbr", "course id", "crse id", "crse numb")
+)  # fmt: skip
+_CRN_TITLES: Final = frozenset(("comp numb", "call number", "call no", "course reference number", "section id"))
+_COLLEGE_TITLES: Final = frozenset(("college", "coll", "coll code", "college code", "college name"))
+_ID_TITLES: Final = frozenset(("#", "id", "no", "n", "nr", "num", "numero", "item"))
+_PLACE_WORDS: Final = word_set("hall venue location")
+_ROOM_WORDS: Final = _PLACE_WORDS | word_set("room rooms classroom aula salon sala raum salle")
+_BUILDING_WORDS: Final = word_set("building bldg edificio predio gebaude campus sede")
+_MEETING_WORDS: Final = (
+    _ROOM_WORDS
+    | _BUILDING_WORDS
+    | word_set(
+        "date dates fecha fechas data datum notes observaciones instructor "
+        "instructors teacher lecturer professor profesor docente dozent enseignant faculty"
+    )
+)
+"""Title words of columns in which the meetings of one section normally differ."""
+
+
+def _normalized_title(column: Column) -> str:
+    return " ".join(words_in(column.title)) or column.title
+
+
+def _ignored_columns(table: DetectedTable, titles: frozenset[str]) -> list[int]:
+    return [index for index in table.column_indexes(IGNORED) if _normalized_title(table.columns[index]) in titles]
+
+
+def _filled_cells(table: DetectedTable, index: int) -> list[str]:
+    return [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
+
+
+def detect_course_number_columns(table: DetectedTable) -> DetectedTable:
+    """Recognize course numbers and registration numbers under the titles of student information systems.
+
+    A title such as `#` usually numbers the rows, so it counts only if another column has subject codes (`BIOL`).
+    """
+    for subject in [index for index in table.column_indexes(PROGRAM, IGNORED) if _has_subject_codes(table, index)][:1]:
+        candidates = sorted(_ignored_columns(table, _COURSE_NUMBER_TITLES), key=lambda index: index != subject + 1)
+        for number in [index for index in candidates if _has_course_numbers(table, index, subject)][:1]:
+            for index in table.column_indexes(PROGRAM):  # titles stand in only for missing course numbers
+                if _normalized_title(table.columns[index]) in SECTIONS.key_titles:
+                    table = table.with_detected_field(index, IGNORED)
+            table = table.with_detected_field(subject, PROGRAM).with_detected_field(number, PROGRAM)
+    if table.column_index(CRN) is None:
+        for index in _ignored_columns(table, _CRN_TITLES)[:1]:
+            table = table.with_detected_field(index, CRN)
+    return table
+
+
+def _has_subject_codes(table: DetectedTable, index: int) -> bool:
+    if _SUBJECT_WORDS.isdisjoint(words_in(table.columns[index].title)):
+        return False
+    cells = _filled_cells(table, index)
+    return 2 * sum(_SUBJECT_CODE.fullmatch(cell) is not None for cell in cells) > len(cells)
+
+
+def _has_course_numbers(table: DetectedTable, index: int, subject: int) -> bool:
+    """Return whether a column has course numbers. Unless it directly follows the subject, it must look the part."""
+    cells = _filled_cells(table, index)
+    if not cells or cells == [str(number) for number in range(1, len(table.rows) + 1)]:
+        return False
+    if index == subject + 1:
+        return True
+    numbers = list(map(parse_whole_number, cells))
+    is_counter = numbers[0] is not None and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
+    is_named = set(table.column_indexes(PROGRAM)) > {subject}
+    return not is_counter and not is_named and all(map(_COURSE_NUMBER.fullmatch, cells))
+
+
+def choose_faculty_column(
+    table: DetectedTable, faculties: FacultyResolver, *, has_default: bool, is_explicit: bool
+) -> DetectedTable:
+    """Decide which column names the faculty, if any.
+
+    In many countries a *Faculty* column lists teachers, so it is ignored if it names no faculty and there is a default
+    faculty (`has_default`). *College* is used only if nothing else names the faculty. Columns that the user specified
+    (`is_explicit`) are never changed.
+    """
+
+    def has_faculty_names(index: int) -> bool:
+        return any(faculties.find_id(cell) is not None for cell in set(_filled_cells(table, index)))
+
+    index = table.column_index(FACULTY)
+    if index is not None and (has_faculty_names(index) or (has_default and not _filled_cells(table, index))):
+        return table
+    is_explicit = is_explicit or index in table.chosen_indexes
+    if not is_explicit and not has_default:
+        colleges = [other for other in _ignored_columns(table, _COLLEGE_TITLES) if other not in table.chosen_indexes]
+        colleges.sort(key=has_faculty_names, reverse=True)
+        has_sheets = any(faculties.find_id(sheet) is not None for sheet in {row.sheet or "" for row in table.rows})
+        if colleges and (index is not None or not has_sheets):
+            table = table if index is None else table.with_field(index, IGNORED)
+            table, index = table.with_field(colleges[0], FACULTY), colleges[0]
+    if index is None or has_faculty_names(index):
+        return table
+    title = truncate_for_message(table.columns[index].title) or str(index + 1)
+    if has_default and not is_explicit:
+        return table.with_field(index, IGNORED).with_note(Diagnostic("teachers", (title,)))
+    return table.with_note(Diagnostic("no_known_faculty", (title,)))
+
+
+def id_columns(table: DetectedTable) -> Sequence[int]:
+    """Return the ignored columns whose titles say that they number the records."""
+    return _ignored_columns(table, _ID_TITLES)
+
+
+def room_columns(table: DetectedTable) -> Sequence[int]:
+    """Return the ignored columns that name the room in which a row's meeting was held."""
+    return [
+        index
+        for index in table.column_indexes(IGNORED)
+        if (words := words_in(table.columns[index].title))
+        and words[-1] in _ROOM_WORDS
+        and words[0] not in ("tipo", "type")
+    ]
+
+
+def is_place_title(title: str) -> bool:
+    """Return whether a title, such as `Location`, may denote a building or campus as well as a room."""
+    return not _PLACE_WORDS.isdisjoint(words_in(title))
+
+
+def building_columns(table: DetectedTable) -> Sequence[int]:
+    """Return the ignored columns that name a room's building or campus."""
+    return [
+        index
+        for index in table.column_indexes(IGNORED)
+        if not _BUILDING_WORDS.isdisjoint(words_in(table.columns[index].title))
+    ]
+
+
+def descriptive_columns(table: DetectedTable) -> Sequence[int]:
+    """Return the ignored columns that can tell rows apart: all except those that merely number the rows."""
+    ids = id_columns(table)
+    rows = [row for row in table.rows if row.sheet == table.rows[0].sheet]  # each sheet may count from 1
+    return [
+        index
+        for index in table.column_indexes(IGNORED)
+        if not ((index in ids or not table.columns[index].title) and has_row_numbers(rows, index, instead=()))
+    ]
+
+
+def possible_course_columns(table: DetectedTable) -> Sequence[int]:
+    """Return the ignored columns that might identify a course."""
+    return [
+        index
+        for index in descriptive_columns(table)
+        if _MEETING_WORDS.isdisjoint(words_in(title := table.columns[index].title))
+        and field_for_title(title, SECTIONS) not in (WEEKS, HOURS, FROM, UNTIL, SEATS)
+        and index not in table.extra_column_indexes(ACCOUNTS)
+    ]
+
+
+def find_days_column_without_times(table: DetectedTable) -> int | None:
+    """Return a filled days column in a table that has no meeting times, or None."""
+    return next((index for index in table.column_indexes(DAYS) if _filled_cells(table, index)), None)

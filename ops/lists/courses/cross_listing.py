@@ -1,0 +1,259 @@
+"""Find cross-listed sections, which are taught together and need only one room.
+
+Sections with the same meeting times are cross-listed if a column says so, or if the file lists the same room for them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from functools import lru_cache, partial
+from operator import attrgetter
+from typing import Final, NamedTuple
+
+from ops.lists.ambiguous_columns import building_columns, is_place_title, room_columns
+from ops.lists.courses.named_rooms import RoomFinder
+from ops.lists.courses.sections import ImportedSection, is_room_name
+from ops.lists.files.tables import Row
+from ops.lists.list_options import TermDetails
+from ops.lists.request_rows import ACCOUNTS, INSTRUCTOR, ParsedRequestRow
+from ops.lists.tables.cells import is_placeholder, means_no, word_set, words_in
+from ops.lists.tables.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
+from ops.lists.tables.table_detection import DetectedTable
+from projections.rooms.domain.catalog import SEATS_MAX, Catalog
+from projections.rooms.domain.instructors import combined_times, with_instructors
+from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name
+from projections.rooms.planning.import_ids import TransactionIds
+from projections.rooms.planning.imported_request import ImportedRequest
+
+_TITLE: Final = re.compile(r"\b(?:(?:x|cross) ?li?st|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)")
+_MARKS: Final = frozenset(("y", "yes", "x", "si", "true"))
+"""Cells that say that a section is cross-listed, but not with which others."""
+
+_FACTS: Final = word_set(f"{SEATS_WORDS} {LABELS_WORDS} date data fecha dia hora")
+"""Words of titles that end in a word for a room but do not name one, such as `Capacidad del salón`."""
+
+
+class SectionGroup(NamedTuple):
+    """Cross-listed sections, as indexes with the one that names the request first.
+
+    `capacity` is that of the room that they share in the file, or 0 if it is unknown. `is_declared` says whether
+    a column of cross-listings links them all.
+    """
+
+    members: Sequence[int]
+    capacity: int
+    is_declared: bool
+
+
+def find_cross_listed_groups(
+    table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
+) -> list[SectionGroup]:
+    """Return the groups of cross-listed sections."""
+    clues = _CrossListingClues(table, sections, _listed_rooms(table, sections, term.cross_listed_sections, room_finder))
+    capacities = _room_capacities(term.catalog)
+    if not any(clues.rooms) and not any(clues.cells):
+        return []
+    by_times = defaultdict[object, list[int]](list)
+    for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed_row for section in sections):
+        # Exact dates are left out, so that a file yields the same groups and ids as in earlier releases.
+        by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
+    groups = []
+    for indexes in by_times.values():
+        declared_pairs = list(clues.declared_pairs(indexes))
+        declared_group = {index: group[0] for group in _connected_groups(declared_pairs) for index in group}
+        for linked in _connected_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):
+            # Sorted by name, so that reordering the file does not change the request.
+            linked.sort(key=lambda index: _section_name(sections[index]))
+            for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
+                members = linked[start : start + FURTHER_NAMES_MAX + 1]
+                if len({_section_name(sections[index]) for index in members}) > 1:
+                    common_rooms = set.intersection(*(clues.rooms[index] for index in members))
+                    capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)
+                    is_declared = len({declared_group.get(index, index) for index in members}) == 1
+                    groups.append(SectionGroup(members, capacity, is_declared))
+    return sorted(groups, key=lambda group: min(group.members))
+
+
+def cross_listing_columns(table: DetectedTable) -> list[int]:
+    return [
+        index
+        for index in table.column_indexes(IGNORED)
+        if _TITLE.search(" ".join(words_in(table.columns[index].title)))
+    ]
+
+
+def _section_name(section: ImportedSection) -> str:
+    return section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
+
+
+@lru_cache(maxsize=4_096)
+def _match_key(text: str) -> str:
+    return " ".join(words_in(normalize_name(text)))
+
+
+def _room_capacities(catalog: Catalog | None) -> dict[str, int]:
+    rooms = catalog.rooms if catalog else ()
+    return {_match_key(name): room.seats for room in rooms for name in (f"{room.building} {room.id}", room.id)}
+
+
+def _listed_rooms(
+    table: DetectedTable,
+    sections: Sequence[ImportedSection],
+    already_combined: Collection[str],
+    room_finder: RoomFinder,
+) -> list[set[tuple[str, str]]]:
+    """Return the rooms that the file lists for each section, each as its name and the place in which it lies."""
+    titled_rooms = room_columns(table)
+    buildings = [index for index in building_columns(table) if index not in titled_rooms][-1:]
+    rooms = [index for index in titled_rooms if _FACTS.isdisjoint(words_in(table.columns[index].title))]
+    places = [index for index in rooms if is_place_title(table.columns[index].title)]
+    has_only_places = places == rooms
+    rooms, places = (places, []) if has_only_places else ([index for index in rooms if index not in places], places)
+
+    def rooms_of(row: Row, trusts_places: bool) -> frozenset[tuple[str, str]]:
+        found = set()
+        for room in rooms:
+            cell = cell_at(row, room)
+            # A place such as `Main Campus` holds many rooms.
+            if is_room_name(cell) and (trusts_places or any(map(str.isdigit, cell)) or room_finder.rooms_in(cell)):
+                name = " ".join(cell_at(row, index) for index in (*buildings, room))
+                found.add((_match_key(name), _match_key(" ".join(cell_at(row, index) for index in places))))
+        return frozenset(found)
+
+    cached_rooms = cache_by_cells([*buildings, *rooms, *places], partial(rooms_of, trusts_places=not has_only_places))
+    listed_rooms = []
+    for section in sections:
+        # Sections that share a request stay together, whatever their place is called.
+        is_combined = has_only_places and _section_name(section) in already_combined
+        read = partial(rooms_of, trusts_places=True) if is_combined else cached_rooms
+        listed_rooms.append(set[tuple[str, str]]().union(*map(read, section.rows)) if rooms else set())
+    return listed_rooms
+
+
+class _CrossListingClues:
+    """The rooms that the file lists for each section, and its cells in columns of cross-listings."""
+
+    def __init__(
+        self, table: DetectedTable, sections: Sequence[ImportedSection], rooms: Sequence[set[tuple[str, str]]]
+    ) -> None:
+        self._sections = sections
+        columns = cross_listing_columns(table)
+        self.rooms = rooms
+        self.cells = [
+            {
+                _match_key(cell)
+                for row in section.rows
+                for index in columns
+                if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
+            }
+            - _MARKS
+            if columns
+            else set()
+            for section in sections
+        ]
+
+    def declared_pairs(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
+        """Yield the pairs that a column of cross-listings links, among sections that have the same meeting times."""
+        yield from _pairs_that_share(self.cells, indexes)
+        by_word = defaultdict[str, list[tuple[int, str]]](list)
+        for index in indexes:
+            for cell in self.cells[index]:
+                for word in set(cell.split(" ")):
+                    by_word[word].append((index, f" {cell} "))
+
+        def cells_containing(name: str) -> Iterator[tuple[int, str]]:
+            # Searching only the cells with the name's rarest word avoids comparing every pair of sections.
+            cells = min((by_word.get(word, []) for word in name.split(" ")), key=len)
+            return ((index, cell) for index, cell in cells if f" {name} " in cell)
+
+        courses = defaultdict[str, list[int]](list)
+        for index in indexes if by_word else ():
+            courses[self._sections[index].parsed_row.program].append(index)
+        for course, members in courses.items():
+            if len(members) == 1:
+                key = _match_key(course)
+                yield from ((index, members[0]) for index, cell in cells_containing(key) if cell == f" {key} ")
+            for other in members:
+                for name in filter(None, (_section_name(self._sections[other]), self._sections[other].crn)):
+                    yield from ((index, other) for index, _ in cells_containing(_match_key(name)))
+
+
+def _pairs_that_share(values: Sequence[Iterable[object]], indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
+    """Pair each of `indexes` with the first one that has one of its values."""
+    first_index: dict[object, int] = {}
+    for index in indexes:
+        for value in values[index]:
+            yield index, first_index.setdefault(value, index)
+
+
+def _connected_groups(links: Iterable[tuple[int, int]]) -> list[list[int]]:
+    groups: dict[int, list[int]] = {}
+    for left, right in links:
+        target, other_group = groups.setdefault(left, [left]), groups.setdefault(right, [right])
+        if target is not other_group:
+            target += other_group
+            groups.update(dict.fromkeys(other_group, target))
+    return [sorted(group) for index, group in groups.items() if group[0] == index]
+
+
+def build_combined_request(
+    members: Sequence[ImportedRequest], students: int, capacity: int, ids: TransactionIds
+) -> ImportedRequest:
+    """Return one request for several sections, with the name, row id and details of the first.
+
+    Each section's limit often counts the whole class, so the sum is capped at the `capacity` of the room that they
+    shared before (0 if unknown), but never below the largest section or the `students` who are really enrolled.
+    """
+    all_requirements = [member.fit or ANY for member in members]
+    sizes = [requirements.seats for requirements in all_requirements]
+    seats = max(min(sum(sizes), capacity or SEATS_MAX), min(students, SEATS_MAX), *sizes)
+    names: dict[str, tuple[int, int]] = {}
+    for member, size in zip(members, sizes, strict=True):
+        faculty_id, earlier_size = names.get(member.names[0], (member.faculty_id, 0))
+        names[member.names[0]] = faculty_id, earlier_size + size
+    fit = _with_all_dates(all_requirements)._replace(
+        seats=seats,
+        needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
+        wishes=(),
+        also=tuple(names)[1:],
+    )
+    instructors = combined_times(all_requirements)
+    fit = with_instructors(fit, instructors, instructors)
+    stated = frozenset(name for member in members for name in member.stated or ())
+    if not all(member.has_stated_field(ACCOUNTS) for member in members):  # an unreadable cell removes no account
+        stated -= {ACCOUNTS}
+    first = members[0]
+    transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, fit))
+    preferences = dict.fromkeys(label for requirements in all_requirements for label in requirements.wishes)
+    return first._replace(
+        line=min(member.line for member in members),
+        transaction_id=transaction_id,
+        fit=fit._replace(wishes=tuple(preferences)),
+        stated=stated,
+        members=tuple(names.values()),
+    )
+
+
+def is_clash(
+    group: SectionGroup, members: Sequence[ImportedRequest], combined: ImportedRequest, catalog: Catalog | None
+) -> bool:
+    """Return whether sections seem to be double-booked: only their room links them, and it cannot hold them all."""
+    instructors = {dict((member.fit or ANY).details).get(INSTRUCTOR) for member in members}
+    if group.is_declared or catalog is None or (len(instructors) == 1 and all(instructors)):
+        return False
+    capacity = group.capacity or max((room.seats for room in catalog.rooms), default=0)
+    return 0 < capacity < (combined.fit or ANY).seats
+
+
+def _with_all_dates(all_requirements: Sequence[Requirements]) -> Requirements:
+    """Return the first section's requirements, extended to the dates of all sections."""
+    first_days, last_days, date_lists = zip(*map(attrgetter("first", "last", "dates"), all_requirements), strict=True)
+    return all_requirements[0]._replace(
+        first=min(first_days),
+        last=max(last_days) if all(last_days) else "",
+        dates=date_lists[0] if len(set(date_lists)) == 1 else (),
+        skips_breaks=all(requirements.skips_breaks for requirements in all_requirements),
+    )

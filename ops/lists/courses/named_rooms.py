@@ -1,0 +1,63 @@
+"""Look up the rooms that a list names for its sections, in one column or as a building and a room."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+
+from ops.lists.files.tables import Row
+from ops.lists.rooms import NO_BUILDING, prefix_with_building
+from ops.lists.tables.cells import is_placeholder, split_labels, words_in
+from ops.lists.tables.columns import cell_at
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.name_matching import normalize_name
+
+
+class RoomFinder:
+    """Find a term's rooms by the names that a list has for them."""
+
+    def __init__(self, catalog: Catalog | None) -> None:
+        rooms = catalog.rooms if catalog else ()
+        names = [(prefix_with_building(room.building, room.id), room) for room in rooms]
+        names += [(room.id, room) for room in rooms]
+        self._rooms_by_spelling = {normalize_name(name): room for name, room in names}
+        self._rooms_by_words: dict[tuple[str, ...], Room | None] = {}
+        for name, room in names:
+            if self._rooms_by_words.setdefault(words := tuple(words_in(name)), room) != room:
+                self._rooms_by_words[words] = None  # `1.10` and `1-10` are different rooms
+        self._normalized_building_names = {normalize_name(room.building) for room in rooms}
+        self.rooms_in = cache(self._find_rooms_in_cell)
+
+    def room_ids(self, rows: Sequence[Row], rooms: Sequence[int], buildings: Sequence[int]) -> tuple[str, ...]:
+        """Return the rooms that rows name in the columns `rooms`, beside the columns `buildings`."""
+        ids: dict[str, None] = {}
+        for row in rows:
+            building_cells = tuple(cell_at(row, index) for index in buildings)
+            for index in rooms:
+                ids.update((room.id, None) for room in self.rooms_in(cell_at(row, index), building_cells))
+        return tuple(ids)
+
+    def _find_rooms_in_cell(self, cell: str, buildings: tuple[str, ...] = ()) -> Sequence[Room]:
+        """Return the room that a cell names or, if it is a list, those of its rooms that the term has."""
+        named_buildings = [building for building in buildings if not is_placeholder(building)]
+        if room := self._find_room(cell, named_buildings):
+            return [room]
+        return [room for name in split_labels(cell) if (room := self._find_room(name, named_buildings))]
+
+    def _find_room(self, name: str, buildings: Sequence[str]) -> Room | None:
+        if is_placeholder(name):
+            return None
+        for building in buildings:
+            if room := self._find_exact(prefix_with_building(building, name)):
+                return room
+        room = self._find_exact(name)
+        # Room 101 of a building that the term lacks is not the term's room 101.
+        if room and buildings and name[0].isdigit() and room.building != NO_BUILDING:
+            return None
+        return room
+
+    def has_building(self, name: str) -> bool:
+        return normalize_name(name) in self._normalized_building_names
+
+    def _find_exact(self, name: str) -> Room | None:
+        return self._rooms_by_spelling.get(normalize_name(name)) or self._rooms_by_words.get(tuple(words_in(name)))

@@ -1,0 +1,71 @@
+"""The choices and facts with which a list of requests is read."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date
+from typing import Final, NamedTuple
+
+from ops.lists.values.meanings import ValueMeaning
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.term_calendar import TermCalendar
+
+ANY_FACULTY: Final = -1
+"""The faculty id of rows that name none. They match the requests of every faculty."""
+
+
+class BookedPart(NamedTuple):
+    """One of a section's bookings. `values` are named as in `ImportedRequest.stated`."""
+
+    times: Times
+    values: tuple[tuple[str, object], ...]
+    has_meanings: bool
+
+
+class TermDetails(NamedTuple):
+    """A term's dates and rooms, the names of the sections that already share a request, and the cluster's time zone."""
+
+    calendar: TermCalendar | None = None
+    catalog: Catalog | None = None
+    cross_listed_sections: frozenset[str] = frozenset()
+    time_zone: str | None = None
+    divided_sections: frozenset[str] = frozenset()
+    """The names of the sections for whose classes an import made several requests."""
+    stores_accounts: bool = True
+    """Whether the log's format level allows instructors' accounts."""
+    booked_parts: Mapping[tuple[int, str], Sequence[BookedPart]] = {}
+    """The imported bookings of each section that has several, by faculty id and name."""
+    stores_assignments: bool = True
+    """Whether the log's format level allows instructors of only some meetings."""
+    account_domains: tuple[str, ...] = ()
+    """The university's domains, if any are configured."""
+    timed_programs: frozenset[tuple[int, str]] = frozenset()
+    """The faculty id and name of each program for which an import booked meeting times."""
+
+
+@dataclass(frozen=True, slots=True)
+class ListOptions:
+    """The arguments of `read_requests`.
+
+    by_room: Keep apart the meetings that a section has in different rooms.
+    roles: As in `find_table`.
+    stated_fields: What the list states through meanings that it no longer has. See `ImportedRequest.stated`.
+    """
+
+    term: str
+    faculties: Mapping[int, str]
+    faculty_id: int | None
+    columns: str | None
+    sheets: Sequence[str]
+    apart: bool
+    first_day: date | None
+    duration: int | None
+    details: TermDetails
+    cross_listing: bool
+    by_room: bool = False
+    meanings: Sequence[ValueMeaning] = ()
+    kept_meanings: Sequence[ValueMeaning] = ()
+    roles: Mapping[str, str] = field(default_factory=dict)
+    stated_fields: frozenset[str] = frozenset()

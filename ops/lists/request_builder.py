@@ -1,0 +1,162 @@
+"""Turn parsed rows into requests, adding what their extra columns say."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property, lru_cache
+from typing import Final
+
+from ops.lists.ambiguous_columns import is_place_title
+from ops.lists.courses.accounts import AccountsReader
+from ops.lists.courses.cross_listing import cross_listing_columns
+from ops.lists.courses.details import DetailsReader
+from ops.lists.courses.enrollments import Enrollments
+from ops.lists.courses.named_rooms import RoomFinder
+from ops.lists.courses.sections import is_room_name
+from ops.lists.files.diagnostics import Diagnostics
+from ops.lists.files.tables import Row
+from ops.lists.list_options import ListOptions
+from ops.lists.request_rows import (
+    ACCOUNTS,
+    CLASSROOMS,
+    CRN,
+    GROUP,
+    LABS,
+    NEEDS,
+    PREFERENCES,
+    ROW_ID,
+    ParsedRequestRow,
+    RequestRowParser,
+)
+from ops.lists.tables.columns import BUILDING, LABELS, ROOM, SEATS, cache_by_cells, cell_at
+from ops.lists.tables.row_cleanup import with_cell
+from ops.lists.tables.table_detection import DetectedTable
+from ops.lists.times.meeting_rows import RowWeeksParser
+from ops.lists.values.meanings import fields_stated_by
+from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.planning.changed_meanings import source_key
+from projections.rooms.planning.import_ids import TransactionIds
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.row_dates import is_short_event
+
+_STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}
+
+
+class RequestBuilder:
+    """Build the requests of one table, in file order. `has_dates` says whether its weeks or dates are read."""
+
+    def __init__(
+        self,
+        table: DetectedTable,
+        options: ListOptions,
+        rooms: RoomFinder,
+        row_parser: RequestRowParser,
+        *,
+        has_dates: bool,
+    ) -> None:
+        self._table, self._room_finder = table, rooms
+        self._options, self._row_parser, notes = options, row_parser, row_parser.notes
+        self.ids = TransactionIds(options.term)
+        self.enrollments = Enrollments(table, notes)
+        self._enrollments_without_notes = Enrollments(table, Diagnostics())
+        self._details_reader = DetailsReader(table, notes)
+        self.accounts = AccountsReader(table, notes, options.details)
+        self._id_columns = [*table.column_indexes(CRN), *table.extra_column_indexes(ROW_ID)]
+        self._room_columns = table.extra_column_indexes(ROOM)
+        # A column such as `Location` that names none of the term's buildings holds campuses.
+        self._building_columns = [
+            index
+            for index in table.extra_column_indexes(BUILDING)
+            if any(map(rooms.has_building, table.distinct_cells(index)))
+            or not is_place_title(table.columns[index].title)
+        ]
+        self.unknown_room_cells = set[str]()
+        self._unknown_room = cache_by_cells([*self._building_columns, *self._room_columns], self._find_unknown_room)
+        stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
+        stated |= {f"details.{name}" for name in self._details_reader.names}
+        if cross_listing_columns(table):
+            stated.add("cross_listing")
+        stated |= options.stated_fields | fields_stated_by(table.meanings.all() if table.meanings else ())
+        self._stated_fields = frozenset(stated | {"dates"} if has_dates else stated)
+        self._stated_fields_with_seats = self._stated_fields | {"seats"}
+        self.column_fields = self._stated_fields_with_seats if table.column_indexes(SEATS) else self._stated_fields
+
+    def next_id(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> str:
+        """Return the transaction id for some rows. Each call for equal rows returns another id."""
+        requirements = parsed_row.requirements or ANY
+        # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
+        if requirements.hours:
+            seats = self._enrollments_without_notes.largest_enrollment(rows, requirements.seats)
+            if seats != requirements.seats:
+                parsed_row = parsed_row._replace(requirements=requirements._replace(seats=seats))
+        return self.ids.id_of(parsed_row)
+
+    def build(self, rows: Sequence[Row], parsed_row: ParsedRequestRow, transaction_id: str) -> ImportedRequest:
+        requirements = parsed_row.requirements or ANY
+        seats = self.enrollments.largest_enrollment(rows, requirements.seats)
+        if seats != requirements.seats:
+            requirements = requirements._replace(seats=seats)
+        if details := self._details_reader.read(rows):
+            requirements = requirements._replace(details=details)
+        row_id = next(filter(None, (cell_at(rows[0], index) for index in self._id_columns)), "")
+        stated = self._stated_fields_with_seats if seats or self.enrollments.is_stated(rows) else self._stated_fields
+        if (accounts := self.accounts.read(rows)) is not None:
+            requirements, stated = requirements._replace(accounts=accounts), _with_accounts(stated)
+        fit = None if requirements == ANY else requirements
+        request = ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
+        return self._with_meanings(request, rows) if any(any(row.meaning) for row in rows) else request
+
+    def _with_meanings(self, request: ImportedRequest, rows: Sequence[Row]) -> ImportedRequest:
+        """Record which meanings shaped a request, and which section its rows name without them."""
+        kinds, arguments, names, listed_weeks = set(), set[object](), set(), 0
+        for row in rows:
+            original = row
+            for index, cell in row.meaning.replaced_cells:
+                original = with_cell(original, index, cell)
+                kinds.add(MEANS_TEXT)
+                arguments.add(cell_at(row, index))
+            if row.meaning.needs_lab:
+                kinds.add(MEANS_LAB)
+            if row.meaning.week_limits:
+                kinds.add(MEANS_WEEKS)
+                arguments.update(row.meaning.week_limits)
+            name = section_name(self._row_parser.program(original), self._table.cell(original, GROUP))
+            names.add((self._row_parser.faculty_id(original), name))
+            listed_weeks |= self._weeks_parser.listed_weeks(row) if (request.fit or ANY).hours else 0
+        is_short = is_short_event(Requirements(weeks=listed_weeks))
+        return request._replace(
+            meanings=(*sorted(kinds), short_digest(str(sorted(map(str, arguments))))),
+            sources=tuple(sorted(source_key(faculty_id, name, is_short=is_short) for faculty_id, name in names)),
+        )
+
+    @cached_property
+    def _weeks_parser(self) -> RowWeeksParser:
+        return RowWeeksParser(self._table, self._options.first_day, self._options.details.calendar)
+
+    def named_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
+        """Return the term's rooms that the rows name in room columns."""
+        return (
+            self._room_finder.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
+        )
+
+    def unknown_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
+        """Return the rooms that the rows name, but that the term lacks."""
+        return tuple(dict.fromkeys(filter(None, map(self._unknown_room, rows))))
+
+    def _find_unknown_room(self, row: Row) -> str:
+        if not any(is_room_name(cell_at(row, index)) for index in self._room_columns) or self.named_rooms([row]):
+            return ""
+        self.unknown_room_cells.update(cell_at(row, index) for index in self._room_columns)
+        return " ".join(filter(None, (cell_at(row, index) for index in (*self._building_columns, *self._room_columns))))
+
+    def preferred_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
+        """Return the rooms that a column of preferences names together with a building in another column."""
+        preferences = self._table.column_indexes(PREFERENCES)
+        buildings = [*preferences, *self._table.extra_column_indexes(BUILDING)]
+        return self._room_finder.room_ids(rows, preferences, buildings) if preferences and len(buildings) > 1 else ()
+
+
+@lru_cache(maxsize=8)  # the requests of a list share their sets
+def _with_accounts(stated_fields: frozenset[str]) -> frozenset[str]:
+    return stated_fields | {ACCOUNTS}

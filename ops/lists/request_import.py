@@ -1,0 +1,162 @@
+"""The requests that were read from a file, and the choices that change them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from ops.lists.courses.sections import SkippedRow
+from ops.lists.files.diagnostics import UNUSABLE_ANSWERS, Diagnostic
+from ops.lists.files.tables import SourceRow
+from ops.lists.tables.columns import Column
+from ops.lists.values.meanings import ValueMeaning
+from ops.lists.values.summary import ColumnTable
+from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.changed_rows import listed_section_names
+from projections.rooms.planning.imported_request import ImportedRequest
+
+
+class CrossListing(NamedTuple):
+    """The separate requests of sections that are taught together, and the one request that can replace them."""
+
+    members: Sequence[ImportedRequest]
+    request: ImportedRequest
+
+
+@dataclass(frozen=True, slots=True)
+class RequestImport:
+    """The requests of an import file, in file order. Send none of them if there are any errors (`problems`).
+
+    A file of sections never has `problems`; its invalid rows are in `skipped_rows` instead. `times_texts` maps each
+    transaction id to the original text of the meeting times, and `source_rows` to all rows that the request was built
+    from. `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
+    `unknown_faculties` counts how often each unknown faculty is named. `combined_listings` are the cross-listed
+    sections that are one request in `requests`; `combinable_listings` are still separate. `clashes` has the transaction
+    ids of those combinable requests whose sections seem to be double-booked instead. `room_choices` maps transaction
+    ids to the term's rooms that the rows name. If a section's rows name different ones, `read_by_room` reads the file
+    again with a request for each room. `unknown_rooms` has the named rooms that the term lacks, and `keeps_rooms` says
+    whether the sections are to keep their named rooms.
+
+    `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
+    rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
+    """
+
+    columns: Sequence[Column]
+    requests: Sequence[ImportedRequest]
+    notes: Sequence[Diagnostic]
+    problems: Sequence[Diagnostic]
+    skipped_rows: Sequence[SkippedRow] = ()
+    times_texts: Mapping[str, str] = field(default_factory=dict)
+    source_rows: Mapping[str, Sequence[SourceRow]] = field(default_factory=dict)
+    sheets: Sequence[str] = ()
+    similar_sheets: Sequence[str] = ()
+    unknown_faculties: Mapping[str, int] = field(default_factory=dict)
+    combined_listings: Sequence[CrossListing] = ()
+    combinable_listings: Sequence[CrossListing] = ()
+    room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
+    unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    keeps_rooms: bool = False
+    clashes: frozenset[str] = frozenset()
+    column_table: ColumnTable = field(default_factory=ColumnTable)
+    meanings: Sequence[ValueMeaning] = ()
+    skipped_faculty_ids: frozenset[int | None] = frozenset()
+    answer_notes: Sequence[Diagnostic] = ()
+    answers_to_save: ImportAnswersSaved | None = None
+
+    @property
+    def row_errors(self) -> Sequence[Diagnostic]:
+        return [reason for row in self.skipped_rows for reason in row.reasons]
+
+    @property
+    def unusable_answers(self) -> Sequence[Diagnostic]:
+        """Why the list cannot be read as earlier ones were. Only a person may send such a list."""
+        return [note for note in (*self.answer_notes, *self.notes) if note.code in UNUSABLE_ANSWERS]
+
+    @property
+    def has_hours(self) -> bool:
+        """Whether the file lists sections with meeting times."""
+        return bool(self.times_texts or self.skipped_rows)
+
+    @property
+    def named_room_count(self) -> int:
+        """The number of requests whose rows name a room that the term has."""
+        return sum(request.transaction_id in self.room_choices for request in self.requests)
+
+    def combinable_groups(self, *, clashing: bool) -> list[CrossListing]:
+        """Return the combinable groups that seem to be double-booked, or the others."""
+        return [
+            group for group in self.combinable_listings if (group.request.transaction_id in self.clashes) == clashing
+        ]
+
+    def with_named_rooms(self) -> RequestImport:
+        """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.
+
+        Transaction ids stay the same, except that a section that meets in several rooms becomes one request for each.
+        """
+        if self.read_by_room is not None:
+            by_room = replace(self.read_by_room(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
+            names = {
+                name
+                for _, request in self.combined_listings
+                for name in listed_section_names(request.program, request.fit)
+            }
+            combines_all = bool(names) and not self.combinable_listings
+            groups = [
+                group
+                for group in by_room.combinable_listings
+                if combines_all or names & listed_section_names(group.request.program, group.request.fit)
+            ]
+            return by_room.with_combined_sections(groups).with_named_rooms()
+
+        def with_room_preference(request: ImportedRequest) -> ImportedRequest:
+            if rooms := self.room_choices.get(request.transaction_id):
+                return with_first_preference(request, rooms)._replace(
+                    stated=(request.stated or frozenset()) | {"wishes"}, keeps_room=bool(request.room)
+                )
+            return request
+
+        combined, combinable = (
+            [
+                CrossListing(list(map(with_room_preference, members)), with_room_preference(request))
+                for members, request in groups
+            ]
+            for groups in (self.combined_listings, self.combinable_listings)
+        )
+        requests = list(map(with_room_preference, self.requests))
+        return replace(
+            self, requests=requests, combined_listings=combined, combinable_listings=combinable, keeps_rooms=True
+        )
+
+    def with_combined_sections(self, groups: Sequence[CrossListing]) -> RequestImport:
+        """Return the import with one request for each of `groups`, in the place of its first section."""
+        if not groups:
+            return self
+        group_of = {member.transaction_id: group.request for group in groups for member in group.members}
+        requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
+        typed_times, rows = dict(self.times_texts), dict(self.source_rows)
+        for members, request in groups:
+            typed_times[request.transaction_id] = typed_times[members[0].transaction_id]
+            rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))
+        return replace(
+            self,
+            requests=list(requests),
+            times_texts=typed_times,
+            source_rows=rows,
+            combined_listings=[*self.combined_listings, *groups],
+            combinable_listings=[
+                group for group in self.combinable_listings if group.members[0].transaction_id not in group_of
+            ],
+        )
+
+
+def with_named_room(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:
+    """Record the room that a section's rows name, if they name one and it needs one."""
+    return request._replace(room=rooms[0] if len(rooms) == sum(request.room_counts) == 1 else "")
+
+
+def with_first_preference(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:
+    requirements = request.fit or ANY
+    return request._replace(fit=requirements._replace(wishes=tuple(dict.fromkeys((*rooms, *requirements.wishes)))))

@@ -1,0 +1,161 @@
+"""Find the table of a list of requests, decide what its columns mean, and select its rows."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from ops.lists.ambiguous_columns import (
+    choose_faculty_column,
+    detect_course_number_columns,
+    find_days_column_without_times,
+)
+from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
+from ops.lists.courses.sections import find_section_table
+from ops.lists.faculty_lookup import FacultyResolver
+from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.tables import DecodedFile
+from ops.lists.list_options import ListOptions
+from ops.lists.request_row_selection import (
+    drop_hidden_and_join_merged,
+    without_rows_of_copied_sheets,
+    without_totals,
+)
+from ops.lists.request_rows import (
+    CLASSROOMS,
+    CRN,
+    DATES,
+    LABS,
+    REQUEST_COLUMNS,
+    WEEKDAYS,
+    WEEKS,
+)
+from ops.lists.tables.columns import (
+    DAYS,
+    FACULTY,
+    FROM,
+    HOURS,
+    IGNORED,
+    LABELS,
+    UNTIL,
+    cell_at,
+)
+from ops.lists.tables.row_cleanup import with_cell
+from ops.lists.tables.table_detection import DetectedTable, find_table
+from ops.lists.times.meeting_rows import RowTimesParser
+from ops.lists.times.schedule_columns import find_ignored_times
+from ops.lists.times.weekday_columns import require_whole_week
+from ops.lists.values.column_meanings import with_meanings
+
+_SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
+"""The fields that only a list with meeting times has."""
+
+_TITLES: Final = ("transaction_id", "classrooms", "labs", "mobile")
+
+
+def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[DetectedTable, bool]:
+    """Return a file's table of requests, and whether its rows have meeting times. Raise `InvalidImportFile`."""
+    is_explicit = options.columns is not None
+    sections = find_section_table(source, options)
+    times_parser = None if sections is None else RowTimesParser(sections)
+    has_hours = times_parser is not None and times_parser.has_hours
+    if sections is not None and has_hours:
+        table = sections if is_explicit else detect_course_number_columns(sections)
+    else:
+        table = _table_without_times(source, sections, options)
+    table = _require_faculty_source(
+        table, options.faculties, has_default=options.faculty_id is not None, is_explicit=is_explicit
+    )
+    if not has_hours and not is_explicit and (ignored_times := find_ignored_times(table)):
+        # Each row would get its rooms for the whole week.
+        raise InvalidImportFile(Diagnostic("passed_times", ignored_times))
+    if not has_hours and any(row.meaning.week_limits for row in table.rows):
+        raise InvalidImportFile(Diagnostic("weeks_without_times"))
+    table = drop_hidden_and_join_merged(replace_room_names_with_counts(table))
+    if options.faculty_id is not None or table.column_index(FACULTY) is not None:  # else each sheet is a faculty
+        table = without_rows_of_copied_sheets(table, merges_sections=has_hours and not options.apart)
+    if not is_explicit:
+        lacks_ends = times_parser is not None and times_parser.lacks_ends
+        table = detect_extra_columns(table, has_hours=has_hours, lacks_ends=lacks_ends)
+        require_whole_week(table)
+    return (table if has_hours else without_totals(table)), has_hours
+
+
+def _table_without_times(source: DecodedFile, sections: DetectedTable | None, options: ListOptions) -> DetectedTable:
+    """Return the table of a file in which no meeting times were found. `sections` is its reading as sections."""
+    try:
+        table = find_table(source, REQUEST_COLUMNS, options.columns, options.sheets, options.roles)
+    except InvalidImportFile:
+        if sections is not None and options.columns is None and (ignored_times := find_ignored_times(sections)):
+            raise InvalidImportFile(Diagnostic("passed_times", ignored_times)) from None
+        if sections is None or not (
+            sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES) or sections.extra_column_indexes(DATES)
+        ):
+            raise
+        raise _no_times_error(sections) from None  # the header was recognized, so blame the cells
+    table = with_meanings(mark_named_extra_columns(table), options.meanings, options.kept_meanings)
+    for index in table.column_indexes(LABELS):
+        if table.columns[index].label in _SECTION_FIELDS:  # these words must not be taken for room features
+            table = table.with_field(index, IGNORED)
+    if sections is None:
+        return table
+    for index in sections.column_indexes(HOURS, FROM, UNTIL):
+        if (options.columns is not None or index in sections.chosen_indexes) and sections.distinct_cells(index):
+            raise _no_times_error(sections)
+    notes = Diagnostics(table.notes)
+    if (days := find_days_column_without_times(sections)) is not None:
+        notes.add("no_times", sections.title(days), rows=sections.rows_with(days, sections.distinct_cells(days)))
+    return replace(table, notes=notes.all())
+
+
+def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
+    return InvalidImportFile(Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",)))
+
+
+def _require_faculty_source(
+    table: DetectedTable, faculties: Mapping[int, str], *, has_default: bool, is_explicit: bool
+) -> DetectedTable:
+    """Choose the faculty column. Raise `InvalidImportFile` if no column, sheet name or default names a faculty."""
+    table = choose_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
+    if not has_default and table.column_index(FACULTY) is None and all(row.sheet is None for row in table.rows):
+        error = InvalidImportFile(Diagnostic("no_faculty"))
+        error.similar_sheets = table.similar_sheets
+        raise error
+    return table
+
+
+def replace_room_names_with_counts(table: DetectedTable) -> DetectedTable:
+    """Replace the room names of an allocation export by their number. Other tables are returned unchanged."""
+    indexes = {column.title: index for index, column in enumerate(table.columns)}
+    if not indexes.keys() >= set(_TITLES):
+        return table
+    notes, rows = Diagnostics(table.notes), []
+    for row in table.rows:
+        cells = [cell_at(row, indexes[title]) for title in _TITLES[1:]]
+        if "ended" in indexes and cell_at(row, indexes["ended"]):
+            cells = ["", "", ""]
+        classrooms, labs, mobile_count = counts = list(map(_count_rooms, cells))
+        if any(count == 1 and " " in cell for count, cell in zip(counts, cells, strict=True)):
+            notes.add("one_room", rows=[row])
+        row = with_cell(row, indexes["classrooms"], str(classrooms))
+        row = with_cell(row, indexes["labs"], str(labs + mobile_count))
+        if "weeks" in indexes:
+            row = with_cell(row, indexes["weeks"], re.sub(r"(?<=\d) (?=\d)", ",", cell_at(row, indexes["weeks"])))
+        rows.append(row)
+    table = replace(table, rows=rows, notes=notes.all())
+    table = table.with_field(indexes["classrooms"], CLASSROOMS).with_field(indexes["labs"], LABS)
+    has_weeks = "weeks" in indexes and any(cell_at(row, indexes["weeks"]) for row in rows)
+    return table.with_field(indexes["weeks"], WEEKS) if has_weeks else table
+
+
+def _count_rooms(cell: str) -> int:
+    """Count the names in a cell, which are separated by semicolons if any has a space, and otherwise by spaces.
+
+    Without semicolons, words count as separate rooms if they are numbered alike: `A101 B7`, but not `Lab 1`.
+    """
+    if ";" in cell:
+        return cell.count(";") + 1
+    shapes = {re.sub(r"[^\W\d]+", "a", re.sub(r"\d+", "9", word)).rstrip("a") for word in cell.split()}
+    return len(cell.split()) if len(shapes) == 1 and "9" in min(shapes) else int(bool(cell))

@@ -1,0 +1,352 @@
+"""Import room requests from a file, one request per row."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import date
+from functools import cache, partial
+from itertools import chain
+from typing import Final, NamedTuple
+
+from ops.lists.advice import with_checked_sheet_advice
+from ops.lists.courses.booked_parts import divide_like_bookings
+from ops.lists.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups, is_clash
+from ops.lists.courses.named_rooms import RoomFinder
+from ops.lists.courses.overlapping_rows import merge_overlaps
+from ops.lists.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
+from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
+from ops.lists.courses.section_dates import RowSchedule, with_exact_dates
+from ops.lists.courses.sections import ImportedSection, SkippedRow, read_sections
+from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
+from ops.lists.list_options import ListOptions
+from ops.lists.list_options import TermDetails as TermDetails
+from ops.lists.refusals import describe_refusal
+from ops.lists.request_builder import RequestBuilder
+from ops.lists.request_import import CrossListing as CrossListing
+from ops.lists.request_import import RequestImport as RequestImport
+from ops.lists.request_import import with_first_preference, with_named_room
+from ops.lists.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
+from ops.lists.request_rows import SECTIONS, WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
+from ops.lists.request_table import find_request_table
+from ops.lists.tables.columns import (
+    DAYS,
+    FROM,
+    HOURS,
+    cache_by_cells,
+    truncate_for_message,
+)
+from ops.lists.tables.result_columns import TITLES, split_result_columns, with_preferred_rooms
+from ops.lists.tables.table_detection import ALL_SHEETS, DetectedTable, find_table
+from ops.lists.times.date_columns import unused_date_warnings
+from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
+from ops.lists.times.row_dates import RowDates
+from ops.lists.times.schedule_columns import unused_days, unused_times
+from ops.lists.values.column_meanings import without_skipped_rows
+from ops.lists.values.kept_answers import read_with_answers
+from ops.lists.values.meanings import Answers
+from ops.lists.values.summary import ColumnTable, summarize_columns
+from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.domain.requested_dates import week_numbering_calendar
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.planning.changed_rows import listed_section_names
+from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
+from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
+
+_ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|noon|\b(?:a|to|bis)\b)+", re.IGNORECASE)
+_RELEVANT_WORDS: Final = SECTIONS.all_words | DESCRIPTIVE_WORDS
+
+
+def read_requests(
+    data: bytes | DecodedFile,
+    term: str,
+    faculties: Mapping[int, str],
+    *,
+    faculty_id: int | None = None,
+    columns: str | None = None,
+    sheets: Sequence[str] = (),
+    apart: bool = False,
+    first_day: date | None = None,
+    details: TermDetails | None = None,
+    cross_listing: bool = True,
+    duration: int | None = None,
+    answers: Answers | None = None,
+    saved_answers: Sequence[ImportAnswersSaved] | None = None,
+    keeps_titles: bool = True,
+) -> RequestImport:
+    """Read requests from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of requests.
+
+    faculties: Faculty names by id.
+    faculty_id: The faculty of rows that do not name one.
+    columns: The fields in column order, overriding the header (`faculty,program,-,seats`).
+    sheets: The sheets to read together. By default, the longest sheet with a program column is read.
+    apart: Make each row with meeting times a separate request, instead of one room for all meetings of a section.
+    first_day: The first day of the term, needed to convert dates to term weeks if it has no calendar.
+    details: What is known about the term. Cross-listed sections that already share a request are combined again.
+    cross_listing: Whether to look for cross-listed sections.
+    duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
+    answers: What the user says that columns and values mean.
+    saved_answers: The answers of earlier imports, or None if the log cannot keep any.
+    keeps_titles: Whether the log's format level allows answers to be kept with their list's titles.
+    """
+    details = details or TermDetails()
+    if details.calendar is not None:
+        if first_day is not None and details.calendar.week_of(first_day) != 1:
+            raise InvalidImportFile(Diagnostic("other_first_day", (str(first_day), str(details.calendar.first))))
+        first_day = details.calendar.first
+    options = ListOptions(
+        term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing
+    )
+    source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
+    read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
+    return read_with_answers(source, options, answers or Answers(), saved_answers, read, keeps_titles=keeps_titles)
+
+
+def _read_with_advice(
+    source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
+) -> RequestImport:
+    try:
+        result = _read_source(source, options, previous_rooms)
+    except InvalidImportFile as error:
+        raise describe_refusal(error, source, options) from None
+    if not result.similar_sheets:
+        return result
+    all_sheets = replace(options, sheets=(ALL_SHEETS,))
+    return with_checked_sheet_advice(result, partial(_read_source, source, all_sheets, previous_rooms))
+
+
+def _read_source(
+    source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
+) -> RequestImport:
+    whole_table, has_hours = find_request_table(source, options)
+    table = without_skipped_rows(whole_table)
+    row_parser = RequestRowParser(table, options.faculties, options.faculty_id)
+    row_parser.notes.extend(unused_date_warnings(table))
+    problems = Diagnostics()
+    sections: Sequence[ImportedSection] = ()
+    left_out: Sequence[SkippedRow] = ()
+    times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
+    has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
+    room_finder = RoomFinder(options.details.catalog)
+    builder = RequestBuilder(table, options, room_finder, row_parser, has_dates=has_dates)
+    rows = rows_that_need_rooms(table, room_finder, row_parser.notes)
+    if table.rows and not rows:
+        raise InvalidImportFile(Diagnostic("all_roomless"))
+    if has_hours:
+        sections, left_out = _parse_sections(table, rows, row_parser, times_parser, builder, options)
+        if any(previous_rooms.values()):
+            row_parser.notes.add("previous_rooms", TITLES[0])
+        records = [
+            _Record(section.rows, section.parsed_row, section.times_text, section.transaction_id)
+            for section in sections
+        ]
+    else:
+        row_parser.notes.extend(unused_times(table, lacks_ends=False))
+        records = [_Record([row], parsed_row) for row in rows if (parsed_row := row_parser.parse(row, problems))]
+    if not records and not left_out and not problems.all():
+        raise InvalidImportFile(Diagnostic("nothing", ("request",)))
+    _note_repeated_rows(records, row_parser.notes)
+    if not has_hours:
+        _note_lost_times(source, options, records, row_parser.notes)
+
+    built = _build_requests(table, records, builder, previous_rooms, has_hours=has_hours)
+    result = replace(
+        built,
+        notes=row_parser.notes.all(),
+        problems=problems.all(),
+        skipped_rows=left_out,
+        unknown_faculties=row_parser.unknown_faculties,
+        meanings=list(table.meanings.all()) if table.meanings else (),
+        skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
+    )
+    errors = [*result.problems, *result.row_errors]
+    columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
+    result = replace(result, column_table=ColumnTable.of(columns, source, table.sheets))
+    if result.room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
+        read_by_room = cache(partial(_read_source, source, replace(options, by_room=True), previous_rooms))
+        if not names.isdisjoint(options.details.divided_sections):  # an earlier import kept their rooms
+            return read_by_room()
+        result = replace(result, read_by_room=read_by_room)
+    if not has_hours or not options.cross_listing:
+        return result
+    groups = find_cross_listed_groups(table, sections, options.details, room_finder)
+    return _apply_cross_listings(result, groups, sections, builder, options.details)
+
+
+class _Record(NamedTuple):
+    """The rows that make one request, the original text of its meeting times, and its id if that is known already."""
+
+    rows: Sequence[Row]
+    parsed_row: ParsedRequestRow
+    times_text: str = ""
+    transaction_id: str = ""
+
+
+def _build_requests(
+    table: DetectedTable,
+    records: Sequence[_Record],
+    builder: RequestBuilder,
+    previous_rooms: Mapping[SourceRow, Sequence[str]],
+    *,
+    has_hours: bool,
+) -> RequestImport:
+    """Return an import with a request for each record. The caller adds the notes, which building may extend."""
+    requests, typed_times, source_rows, room_choices, unknown_rooms = [], {}, {}, {}, {}
+    for record in records:
+        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed_row)
+        request = builder.build(record.rows, record.parsed_row, transaction_id)
+        positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
+        source_rows[request.transaction_id] = positions
+        if has_hours:
+            typed_times[request.transaction_id] = record.times_text
+            if rooms := builder.named_rooms(record.rows):
+                room_choices[request.transaction_id] = rooms
+                request = with_named_room(request, rooms)
+            if unknown := builder.unknown_rooms(record.rows):
+                unknown_rooms[request.transaction_id] = unknown
+            if rooms := builder.preferred_rooms(record.rows):
+                request = with_first_preference(request, rooms)
+        requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
+    return RequestImport(
+        columns=table.all_columns,
+        requests=requests,
+        notes=(),
+        problems=(),
+        times_texts=typed_times,
+        source_rows=source_rows,
+        sheets=table.sheets,
+        similar_sheets=table.similar_sheets,
+        room_choices=room_choices,
+        unknown_rooms=unknown_rooms,
+    )
+
+
+def _parse_sections(
+    table: DetectedTable,
+    rows: Sequence[Row],
+    row_parser: RequestRowParser,
+    times_parser: RowTimesParser,
+    builder: RequestBuilder,
+    options: ListOptions,
+) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
+    """Return the sections that the `rows` of a table with meeting times make, and the excluded rows."""
+    first_day, calendar = options.first_day, options.details.calendar
+    weeks_parser = RowWeeksParser(table, first_day, calendar)
+    row_parser.notes.extend(times_parser.import_notes())
+    row_parser.notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
+    row_parser.notes.extend(unused_days(table, times_parser))
+    divide = partial(divide_like_bookings, parts=options.details.booked_parts, stated=builder.column_fields)
+    rooms_of = builder.named_rooms if options.by_room else None
+    read = partial(read_sections, apart=options.apart, rooms_of=rooms_of, divide=divide)
+    sections, left_out = read(table, rows, times_parser, weeks_parser, row_parser)
+    if not sections:
+        _refuse_missing_column(table, left_out)
+    merged_rows: Sequence[Row] = ()
+    if not options.apart:
+        sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
+    if released_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
+        # A second parser keeps the notes on these rows out of the result.
+        parser = RequestRowParser(table, options.faculties, options.faculty_id)
+        released_table, released_times = table, times_parser
+        if table.released_fields:
+            released_table = table_of_older_releases(table)
+            released_times = RowTimesParser(released_table, first_day, options.duration, calendar)
+        released_sections, _ = read(released_table, released_rows, released_times, weeks_parser, parser)
+        sections = with_older_release_ids(sections, released_sections, builder)
+    term_start = str(first_day or "") if calendar is None else ""
+    calendar = week_numbering_calendar(Requirements(term_start=term_start), calendar)
+    exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
+    weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
+    parse_schedule = partial(_parse_row_schedule, times_parser=times_parser, weeks_parser=weeks_parser)
+    schedule_of = cache_by_cells([*times_parser.indexes, *table.column_indexes(WEEKS)], parse_schedule)
+    dated_sections = []
+    for section in sections:
+        requirements = section.parsed_row.requirements or ANY
+        schedules = tuple(parse_schedule(row) if row.meaning.week_limits else schedule_of(row) for row in section.rows)
+        has_term_start = term_start and any(map(times_parser.dates, section.rows))
+        times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
+        times, is_exact = exact_dates(times, schedules)
+        if not is_exact:
+            row_parser.notes.add("widened_dates", rows=section.rows[:1])
+        if times.has_extended_fields:
+            requirements = times._replace(
+                seats=requirements.seats, needs=requirements.needs, wishes=requirements.wishes, group=requirements.group
+            )
+        requirements = builder.accounts.assign_by_row(requirements, section.rows, schedules, calendar)
+        if requirements.has_extended_fields:
+            section = section._replace(parsed_row=section.parsed_row._replace(requirements=requirements))
+        dated_sections.append(section)
+    return dated_sections, left_out
+
+
+def _sections_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> set[str]:
+    """Return the names of the sections whose rows name different rooms."""
+    return {
+        section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
+        for section in sections
+        if section.rows[1:] and len({builder.named_rooms([row]) for row in section.rows}) > 1
+    }
+
+
+def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
+    hours = times_parser.hours(row)
+    return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
+
+
+def _note_lost_times(source: DecodedFile, options: ListOptions, records: Sequence[_Record], notes: Diagnostics) -> None:
+    """Warn if courses that were imported with meeting times now have an empty column for them."""
+    programs = {(record.parsed_row.faculty_id, record.parsed_row.program) for record in records}
+    if programs.isdisjoint(options.details.timed_programs):
+        return
+    with suppress(InvalidImportFile):  # the file is no list of sections
+        table = find_table(source, SECTIONS, options.columns, options.sheets, options.roles)
+        if indexes := table.column_indexes(HOURS, FROM, *WEEKDAYS):
+            notes.add("lost_times", table.title(indexes[0]))
+
+
+def _note_repeated_rows(records: Sequence[_Record], notes: Diagnostics) -> None:
+    seen_rows = set[ParsedRequestRow]()
+    for record in records:
+        if record.parsed_row in seen_rows:
+            notes.add("repeated", rows=record.rows[:1])
+        seen_rows.add(record.parsed_row)
+
+
+def _apply_cross_listings(
+    result: RequestImport,
+    groups: Sequence[SectionGroup],
+    sections: Sequence[ImportedSection],
+    builder: RequestBuilder,
+    term: TermDetails,
+) -> RequestImport:
+    """Offer to combine each group, and combine those whose sections already share a request in the term."""
+    combinable, combined, room_choices = [], [], dict(result.room_choices)
+    clashes = set()
+    for group in groups:
+        members = [result.requests[index] for index in group.members]
+        students = sum(builder.enrollments.enrolled_count(sections[index].rows) for index in group.members)
+        request = build_combined_request(members, students, group.capacity, builder.ids)
+        rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
+        combinable.append(CrossListing(members, with_named_room(request, rooms)))
+        if listed_section_names(request.program, request.fit) & term.cross_listed_sections:
+            combined.append(combinable[-1])
+        elif is_clash(group, members, request, term.catalog):
+            clashes.add(request.transaction_id)
+        if rooms:
+            room_choices[request.transaction_id] = rooms
+    result = replace(result, combinable_listings=combinable, clashes=frozenset(clashes), room_choices=room_choices)
+    return result.with_combined_sections(combined)
+
+
+def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
+    """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
+    left_out = [row for row in left_out if row.reasons[0].code != "unreadable_time"]
+    if 2 * sum(any(reason.code == "no_end" for reason in row.reasons) for row in left_out) > len(left_out):
+        raise InvalidImportFile(Diagnostic("no_end"))
+    if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
+        return
+    if left_out and all(_ONLY_TIMES.fullmatch(row.times_text) and row.reasons[0].code != "serial" for row in left_out):
+        raise InvalidImportFile(Diagnostic("no_days", (truncate_for_message(left_out[0].times_text),)))

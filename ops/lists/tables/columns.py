@@ -1,0 +1,267 @@
+"""Map columns to fields, using header titles in seven languages or an explicit `--columns` list."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Sequence
+from itertools import pairwise, zip_longest
+from operator import itemgetter
+from typing import Final, NamedTuple, TypeVar
+
+from es.name_validation import clean_text
+from ops.lists.files.tables import Row, Table
+from ops.lists.files.workbook import HEADER_ROWS_MAX
+from ops.lists.tables.cells import value_key, word_set, words_in
+
+IGNORED: Final = "-"
+ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"
+HOURS, DAYS, FROM, UNTIL = "hours", "days", "from", "until"
+KEPT_FOR: Final = "kept_for"
+"""The field for the faculties to which a room is restricted, in files exported by Aulario. Others use `faculty`."""
+
+FEATURE: Final = "feature"
+"""The role of a yes/no column whose title names a room feature."""
+
+
+class ColumnVocabulary(NamedTuple):
+    """The fields of one kind of import file, and the title words that identify them.
+
+    key: The field that every file must have.
+    roles: The fields that a user can choose for a column.
+    words: Pairs of a field and its title words. If a title such as "Tipo de aula" matches several fields, the first one
+        wins.
+    all_words: The title words of all fields.
+    repeatable: The fields that may appear in more than one column.
+    key_titles: Titles that denote the key field only if no other column does, best first.
+    explicit_fields: Fields that `--columns` names by exactly these words, whatever they would mean as titles.
+    """
+
+    key: str
+    roles: tuple[str, ...]
+    words: tuple[tuple[str, frozenset[str]], ...]
+    all_words: frozenset[str]
+    repeatable: tuple[str, ...] = (LABELS,)
+    key_titles: tuple[str, ...] = ()
+    explicit_fields: tuple[str, ...] = ()
+
+
+def build_vocabulary(
+    key: str,
+    roles: tuple[str, ...],
+    *words: tuple[str, str],
+    repeatable: tuple[str, ...] = (),
+    key_titles: tuple[str, ...] = (),
+    explicit_fields: tuple[str, ...] = (),
+) -> ColumnVocabulary:
+    """Build a `ColumnVocabulary` from pairs of a field and the space-separated header words that identify it."""
+    sets = tuple((field, word_set(text)) for field, text in words)
+    all_words = frozenset[str]().union(*(field_words for _, field_words in sets))
+    return ColumnVocabulary(key, roles, sets, all_words, (LABELS, *repeatable), key_titles, explicit_fields)
+
+
+SEATS_WORDS: Final = (
+    "seats capacity cap capacidad aforo cupo cupos puestos plazas asientos sillas capacidade lotacao lugares assentos "
+    "cadeiras vagas sitzplatze sitze platze kapazitat capacite places capienza posti capacitat aforament seients"
+)
+LABELS_WORDS: Final = (
+    "labels label equipment features etiquetas etiqueta equipamiento equipo equipos dotacion recursos caracteristicas "
+    "equipamento equipamentos ausstattung merkmale equipements materiel attrezzature attrezzatura dotazioni equipament"
+)
+FACULTY_WORDS: Final = "faculty facultad faculdade fakultat escuela school faculte facolta facultat"
+_KEPT_FOR: Final = (["kept", "for"], ["reservada", "para"])
+_PROGRAM: Final = (["program"], ["programa"])
+
+ROOMS: Final = build_vocabulary(
+    ROOM,
+    (ROOM, TYPE, BUILDING, SEATS, LABELS, FEATURE, FACULTY, KEPT_FOR),
+    (SEATS, SEATS_WORDS),
+    (TYPE, "type kind category tipo clase categoria uso typ art raumtyp raumart nutzung categorie tipologia tipus"),
+    (BUILDING, "building block edificio bloque pabellon torre bloco predio pavilhao gebaude haus batiment edifici"),
+    (LABELS, LABELS_WORDS),
+    (
+        IGNORED,
+        "floor campus area notes status piso planta nivel sede estado observaciones andar observacoes stock etage "
+        "stockwerk flache bemerkung department departamento niveau surface remarques superficie",
+    ),
+    (FACULTY, FACULTY_WORDS),
+    (
+        ROOM,
+        "room classroom aula salon sala espacio ambiente raum horsaal raumnummer raumname raumbezeichnung "
+        "salle stanza espai",
+    ),
+    (ROOM, "id code name number no codigo cod clave nombre numero nome nummer bezeichnung nom codice codi"),
+)
+_EXPORT_TITLES: Final = {"id": ROOM, "kind": TYPE, "building": BUILDING, "seats": SEATS}
+"""The column titles of a file exported by Aulario. If all are present, they take precedence over other titles."""
+
+_STOP_WORDS: Final = word_set(
+    "of the max maximum normal s de del la el las los maxima maximo total da do das dos der des anzahl "
+    "d l du le les nb maximale di dei delle massima dels n num"
+)
+_SHOWN_CHARS: Final = 80
+_NUMBER: Final = re.compile(r"[\d.,]+")
+_CODE: Final = re.compile(r"(\D*)(\d+)")
+
+_Result = TypeVar("_Result")
+
+
+class Column(NamedTuple):
+    """A column's title and the field that it maps to.
+
+    For a yes/no column such as `Projector`, `label` is the room feature that its cells turn on or off. If `label` is
+    None in a column of features, the cells name the features themselves.
+    """
+
+    title: str
+    field: str
+    label: str | None = None
+
+    @property
+    def role(self) -> str:
+        return self.label or self.field
+
+
+def cell_at(row: Row, index: int) -> str:
+    """Return a cell's text on one line, or an empty string if the row has no such column."""
+    text = row.cells[index].strip() if index < len(row.cells) else ""
+    return text if text.isprintable() else " ".join(text.split())
+
+
+def collapse_whitespace(cell: str) -> str:
+    text = cell.strip()
+    return text if text.isprintable() else " ".join(text.split())
+
+
+def cache_by_cells(indexes: Sequence[int], compute: Callable[[Row], _Result]) -> Callable[[Row], _Result]:
+    """Cache a function that depends only on some cells of a row. Long lists repeat the same few times and dates."""
+    cells_of = itemgetter(*indexes) if indexes else lambda _: None
+    results: dict[object, _Result] = {}
+
+    def cached(row: Row) -> _Result:
+        try:
+            key = cells_of(row.cells)
+        except IndexError:  # a short row
+            return compute(row)
+        if key not in results:
+            results[key] = compute(row)
+        return results[key]
+
+    return cached
+
+
+def truncate_for_message(text: str) -> str:
+    """Truncate text from a file so that it can be quoted in a message."""
+    return text if len(text) <= _SHOWN_CHARS else f"{text[: _SHOWN_CHARS - 1]}…"
+
+
+class HeaderRow(NamedTuple):
+    row_index: int
+    columns: Sequence[Column]
+
+
+def find_header_row(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
+    """Return the first row with at least two known titles and no numbers, or None if there is no such header."""
+    for index, row in enumerate(table.rows[:HEADER_ROWS_MAX]):
+        titles = [cell_at(row, column) for column in range(len(row.cells))]
+        if _EXPORT_TITLES.keys() <= set(titles) and vocabulary is ROOMS:
+            columns = [Column(title, _EXPORT_TITLES.get(title, _export_field(title))) for title in titles]
+            return HeaderRow(index, _ignore_current_faculty(columns))
+        fields = [field_for_title(title, vocabulary) for title in titles]
+        if len(fields) - fields.count(None) >= 2 and not any(map(_NUMBER.fullmatch, titles)):
+            if vocabulary.key not in fields:
+                normalized = [" ".join(words_in(title)) for title in titles]
+                for title in [title for title in vocabulary.key_titles if title in normalized][:1]:
+                    fields[normalized.index(title)] = vocabulary.key
+            columns = [Column(title, field or IGNORED) for title, field in zip(titles, fields, strict=True)]
+            return HeaderRow(index, _ignore_current_faculty(columns) if vocabulary is ROOMS else columns)
+    return None
+
+
+def _export_field(title: str) -> str:
+    field = field_for_title(title, ROOMS)
+    return field if field in (LABELS, FACULTY, KEPT_FOR) else IGNORED
+
+
+def _ignore_current_faculty(columns: Sequence[Column]) -> Sequence[Column]:
+    """Ignore the faculty column in files exported by Aulario.
+
+    In those files it names the faculty that currently occupies the room, not one to which the room is restricted.
+    """
+    is_export = any(column.field == KEPT_FOR or words_in(column.title) in _PROGRAM for column in columns)
+    return [column._replace(field=IGNORED) if is_export and column.field == FACULTY else column for column in columns]
+
+
+def field_for_title(title: str, vocabulary: ColumnVocabulary) -> str | None:
+    """Return the field for a column title, or None if the title contains an unknown word."""
+    if vocabulary is ROOMS and words_in(title) in _KEPT_FOR:
+        return KEPT_FOR
+    title_words = {*words_in(title)}
+    significant = title_words - _STOP_WORDS or title_words
+    if not significant <= vocabulary.all_words:
+        return None
+    return next((field for field, field_words in vocabulary.words if significant & field_words), None)
+
+
+def ignore_duplicate_columns(
+    columns: Sequence[Column], rows: Sequence[Row], repeatable: Sequence[str] = (LABELS,)
+) -> Sequence[Column]:
+    """Keep one column per field and ignore the duplicates, except for the fields in `repeatable`.
+
+    The first column wins, but a room column that only contains row numbers gives way to a later one.
+    """
+    buildings = [index for index, column in enumerate(columns) if column.field == BUILDING]
+    chosen: dict[str, int] = {}
+    for index, column in enumerate(columns):
+        if column.field not in chosen or (
+            column.field == ROOM and has_row_numbers(rows, chosen[ROOM], instead=(index, *buildings[:1]))
+        ):
+            chosen[column.field] = index
+    return [
+        column if column.field in repeatable or chosen[column.field] == index else column._replace(field=IGNORED)
+        for index, column in enumerate(columns)
+    ]
+
+
+def has_row_numbers(rows: Sequence[Row], index: int, instead: Sequence[int]) -> bool:
+    """Return whether a column only contains row numbers, ascending from 0 or 1 and possibly with gaps.
+
+    Numbers with a common prefix, such as `R01`, count only if the columns in `instead` also identify each row.
+    """
+    codes = [_CODE.fullmatch(cell_at(row, index)) for row in rows]
+    counted = [(code[1], int(code[2])) for code in codes if code is not None]
+    prefixes, numbers = {prefix for prefix, _ in counted}, [number for _, number in counted]
+    if len(counted) < len(rows) or len(prefixes) != 1 or numbers[0] > 1:
+        return False
+    if prefixes != {""} and len({tuple(cell_at(row, other) for other in instead) for row in rows}) < len(rows):
+        return False
+    return all(number < next_number for number, next_number in pairwise(numbers))
+
+
+def format_columns_option(columns: Sequence[Column]) -> str:
+    """Return the value of `--columns` that maps the columns in the same way."""
+    return ",".join(column.role.replace(",", " ") for column in columns)
+
+
+def name_columns(titles: Sequence[str]) -> list[str]:
+    """Return a unique name for each column: its title, followed by its number if the title is empty or repeated."""
+    names = [
+        clean_text(truncate_for_message(title).replace(":", " ")) or str(number)
+        for number, title in enumerate(titles, 1)
+    ]
+    counts = Counter(map(value_key, names))
+    return [name if counts[value_key(name)] == 1 else f"{name} {number}" for number, name in enumerate(names, 1)]
+
+
+def column_with_role(title: str, role: str, vocabulary: ColumnVocabulary) -> Column:
+    """Return a column as a word of `--columns` reads it. An unknown word is a label."""
+    field = (
+        (role or IGNORED) if role in ("", IGNORED, *vocabulary.explicit_fields) else field_for_title(role, vocabulary)
+    )
+    return Column(title, LABELS, role) if field is None else Column(title, field)
+
+
+def parse_column_names(column_names: str, header: HeaderRow | None, vocabulary: ColumnVocabulary) -> Sequence[Column]:
+    titles = [] if header is None else [column.title for column in header.columns]
+    pairs = zip_longest(titles, map(str.strip, column_names.split(",")), fillvalue="")
+    return [column_with_role(title, role, vocabulary) for title, role in pairs]

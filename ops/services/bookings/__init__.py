@@ -1,0 +1,1 @@
+"""Use cases that book, answer, change, release and correct bookings."""

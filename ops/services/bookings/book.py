@@ -1,0 +1,123 @@
+"""Book rooms. `aulario request` imports this module, so it imports what reads a log only on demand."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import cache, partial
+from typing import TYPE_CHECKING
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import ProgramRequest
+from ops.errors import OperationError
+from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.new_requests import apply_date_range
+from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
+from ops.services.days import DayRange
+from ops.services.errors import InvalidInput, NotFound, require_name
+from ops.services.outside_accounts import outside_account_notes
+from ops.services.plans import Actor, CommandPlan, HistorySource, Note
+from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+
+if TYPE_CHECKING:
+    from projections.rooms.history.store import RequestHistory
+
+
+@dataclass(kw_only=True)
+class NewBooking:
+    """A request for rooms. Repeating its `id` repeats its result. Raises InvalidInput.
+
+    `term` is None for the current term. `room` asks for exactly that room, whatever its kind.
+    """
+
+    id: str
+    faculty: int
+    program: str
+    term: str | None = None
+    classrooms: int = 1
+    labs: int = 0
+    partial: bool = False
+    room: Room | None = None
+    fields: BookingFields = field(default_factory=BookingFields)
+    days: DayRange = field(default_factory=DayRange)
+
+    def __post_init__(self) -> None:
+        for name in ("id", "program", "term"):
+            require_name(name, getattr(self, name))
+        if not self.classrooms and not self.labs:
+            raise InvalidInput("classrooms", "invalid_input.no_rooms")
+        if self.fields.weeks and not self.fields.hours and self.fields.when is None:
+            raise InvalidInput("weeks", "invalid_input.needs_times")
+
+
+def plan_booking(
+    history: HistorySource, config: ClusterConfig, actor: Actor, booking: NewBooking
+) -> CommandPlan[ProgramRequest]:
+    """Plan a booking. Only dates need the history. Raises InvalidInput or Forbidden."""
+    role = actor.require_role(principals.program(booking.faculty))
+    request, notes = build_request(history, config, booking)
+    return CommandPlan(request, role, notes)
+
+
+def build_request(
+    history: HistorySource, config: ClusterConfig, booking: NewBooking
+) -> tuple[ProgramRequest, tuple[Note, ...]]:
+    """Return the request of a booking or a hold, and notes on its times and accounts."""
+    request = ProgramRequest(
+        booking.program, booking.classrooms, booking.labs, booking.term, booking.id, partial=booking.partial
+    )
+    if booking.room is not None:
+        labs = int(booking.room.kind == LAB)
+        request = request._replace(classrooms=1 - labs, labs=labs, planned=booking.room.id, planned_only=True)
+    if not booking.fields.values and booking.days == DayRange():
+        return request, ()
+    read = partial(_find_calendar, config=config, term=booking.term or config.current_term)
+    requirements, notes = _build_requirements(booking.fields, booking.days, cache(partial(history.query, read)))
+    return request._replace(fit=requirements), (*notes, *outside_account_notes(config, requirements.accounts))
+
+
+def _build_requirements(
+    fields: BookingFields, days: DayRange, read_calendar: Callable[[], TermCalendar | None]
+) -> tuple[Requirements, tuple[Note, ...]]:
+    values, weeks, notes = fields.values, fields.weeks or 0, []
+    if (when := values.pop("when", None)) is not None:
+        from ops.lists.times.time_parser import starts_with_time  # slow to import
+
+        if days.start and days.start == days.end and starts_with_time(when):
+            when, days = f"{days.start} {when}", DayRange()
+        if dates := parse_dates(when, weeks, read_calendar):
+            values["dates"] = dates
+            notes.append(describe_dates(dates))
+        else:
+            values["hours"] = parse_hours("when", when)
+            if not (days.start or days.end):
+                notes.append(describe_hours(values["hours"], weeks))
+    requirements, calendar = Requirements(**values), None
+    if requirements.dates or (requirements.hours and (days.start or days.end)):
+        with suppress(OperationError):  # without a log on this machine, only the primary checks the days
+            calendar = read_calendar()
+    try:
+        return apply_date_range(requirements, calendar, days.start, days.end, whole_term=days.whole_term), (*notes,)
+    except InvalidDates as error:
+        if fields.dates or not (days.start or days.end):
+            at_fault = "dates" if fields.dates else "when"
+        else:
+            ends_outside = (
+                calendar and days.first and days.last and days.first in calendar and days.last not in calendar
+            )
+            at_fault = days.field_at_fault(days.last if ends_outside else None)
+        raise InvalidInput(at_fault, "invalid_input.value", {"problem": str(error)}) from None
+
+
+def _find_calendar(history: RequestHistory, config: ClusterConfig, term: str) -> TermCalendar | None:
+    from nodes.rooms.configured_machine import configured_calendars
+    from ops.services.terms.term_dates import find_term_calendar
+
+    calendars = configured_calendars(config)
+    if term not in (*history.terms, *calendars, *config.configured_terms):
+        raise NotFound("term", "invalid_input.no_term", {"term": term})
+    return find_term_calendar(history, term, calendars)

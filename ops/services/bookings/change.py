@@ -1,0 +1,121 @@
+"""Change the values or the days of one booking."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import Final
+
+from ops.errors import REFUSED
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.correction_scope import CorrectionScope
+from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
+from ops.services.days import DayRange
+from ops.services.errors import InvalidInput, NotFound
+from ops.services.plans import Actor, CommandPlan, HistorySource, Note
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, RequestHistory
+
+_CLOCK: Final = r"\s*\d\d?([:.h]\d\d)?\s*([ap]m)?\s*"
+_TIMES_ONLY: Final = re.compile(rf"{_CLOCK}(-|\N{{EN DASH}}|to){_CLOCK}", re.IGNORECASE)
+"""Times without a day, such as `10-12`. In a change of one day, they mean that day."""
+
+_REASON_OF_FIELD: Final = {
+    "seats": "new enrollment",
+    "needs": "new features",
+    **dict.fromkeys(("when", "hours", "weeks", "dates"), "new meeting times"),
+}
+
+
+@dataclass(kw_only=True)
+class BookingChange:
+    """New values for the meetings on `days` that overlap `during`. Raises InvalidInput.
+
+    Without values, `days` are the series' new first and last day. `restore` restores the meeting of one day.
+    """
+
+    fields: BookingFields
+    days: DayRange = field(default_factory=DayRange)
+    during: Hours = ()
+    restore: bool = False
+
+    def __post_init__(self) -> None:
+        self.days.require_order()
+        if self.restore and (self.fields.values or not self.is_for_one_day):
+            raise InvalidInput("restore", "invalid_input.restore")
+        if not (self.restore or self.fields.values) and (self.days.start == self.days.end or self.during):
+            raise InvalidInput("fields", "invalid_input.nothing_to_change")
+
+    @property
+    def is_for_one_day(self) -> bool:
+        return self.days.start is not None and self.days.start == self.days.end
+
+    @property
+    def default_reason(self) -> str:
+        reasons = {_REASON_OF_FIELD.get(name, "new details") for name in self.fields.values}
+        if not reasons:
+            return "meeting restored" if self.restore else "new dates"
+        return reasons.pop() if len(reasons) == 1 else "request amended"
+
+
+def plan_change(
+    history: HistorySource, actor: Actor, key: tuple[int, str], change: BookingChange, attempt: Attempt
+) -> CommandPlan[CorrectPlacements]:
+    """Plan a change of the booking with this faculty and id. Raises InvalidInput or Forbidden."""
+    role = actor.role_for([key[0]])
+
+    def plan(loaded: RequestHistory) -> CommandPlan[CorrectPlacements]:
+        booking, notes = find_booking(loaded, key), list[Note]()
+        empty = attempt.empty_correction(booking.term.name, role, loaded.seq)
+        empty = empty._replace(reason=attempt.reason or change.default_reason)
+
+        def build() -> CorrectPlacements:
+            return _build_amendment(BookingEditor(confirmed_state(booking), empty), change, notes)
+
+        command, problem = attempt.build(empty, change.days, build, "id" if change.fields.when is None else "when")
+        return CommandPlan(command, role, tuple(notes), problem)
+
+    return history.query(plan)
+
+
+def find_booking(history: RequestHistory, key: tuple[int, str]) -> Booking:
+    """Return the newest booking with this faculty and id. Raises NotFound."""
+    faculty_id, booking_id = key
+    if bookings := history.bookings_with_id(booking_id, faculty_id):
+        return max(bookings, key=lambda booking: booking.number)
+    raise NotFound("id", "invalid_input.no_booking", {"faculty": str(faculty_id), "id": booking_id}, REFUSED)
+
+
+def confirmed_state(booking: Booking) -> BookingState:
+    """Return the state of a booking that is in force. Raises NotFound."""
+    if booking.state != CONFIRMED:
+        raise NotFound("id", "invalid_input.not_confirmed", {"id": booking.transaction_id}, REFUSED)
+    return booking.to_state()
+
+
+def _build_amendment(editor: BookingEditor, change: BookingChange, notes: list[Note]) -> CorrectPlacements:
+    booking, values, day = editor.booking, change.fields.values, change.days.start
+    scope = CorrectionScope.of(change.days, change.during)
+    if change.restore and day is not None:
+        return editor.restore_meeting(day, during=change.during)
+    if not values:
+        return editor.change_date_range(scope)
+    scope.check(editor.base_command.term, booking.calendar)
+    if (when := values.pop("when", None)) is not None:
+        if change.is_for_one_day and _TIMES_ONLY.fullmatch(when):
+            when = f"{day} {when}"
+        if dates := parse_dates(when, change.fields.weeks or 0, lambda: booking.calendar):
+            values["dates"] = dates
+            notes.append(describe_dates(dates))
+        else:
+            values["hours"] = parse_hours("when", when)
+            if not change.is_for_one_day:
+                notes.append(describe_hours(values["hours"], change.fields.weeks or booking.requirements.weeks))
+    if change.during and "dates" not in values and values.keys() - {"assignments"} != {"accounts"}:
+        raise InvalidInput("during", "invalid_input.during_without_date")
+    return editor.build_amendment(scope, **values)

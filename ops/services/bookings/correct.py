@@ -1,0 +1,119 @@
+"""Correct a term: move sections, close and reopen rooms, and amend bookings, all at once or not at all."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
+from ops.services.bookings.corrections import CorrectionBuilder
+from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.days import DayRange
+from ops.services.errors import InvalidInput
+from ops.services.plans import Actor, CommandPlan, HistorySource
+from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import current_booking
+
+
+class RoomMove(NamedTuple):
+    """Move a room's sections, or only those `meeting_at` some hours, `to` a room or to any that suits."""
+
+    room: str
+    to: str | None = None
+    meeting_at: Hours = ()
+
+
+@dataclass(kw_only=True)
+class TermCorrection:
+    """The corrections on `days`, at the weekly hours `during`. Raises InvalidInput.
+
+    - `room_move` and `swap` apply to all sections in a room, and `changes` to one each
+    - `move`: find rooms for the sections in `closes` that have no change
+    - `returns`: move the sections that a closure displaced back to `reopens`
+    - `restore`: the one amendment restores the meeting of the day `on`, instead of having values
+    - `seq`: the event whose state the user saw, if not the last
+    """
+
+    term: str
+    days: DayRange = field(default_factory=DayRange)
+    during: Hours = ()
+    room_move: RoomMove | None = None
+    swap: tuple[str, str] | None = None
+    changes: tuple[PlacementChange, ...] = ()
+    closes: tuple[str, ...] = ()
+    move: bool = False
+    reopens: tuple[str, ...] = ()
+    returns: bool = False
+    amendments: tuple[Amendment, ...] = ()
+    restore: bool = False
+    allow_unplaced: bool = False
+    seq: int | None = None
+
+    def __post_init__(self) -> None:
+        if self.move and not self.closes:
+            raise InvalidInput("move", "invalid_input.move_without_closure")
+        if self.during and not self.restore and not all(each.may_be_limited_to_hours for each in self.amendments):
+            raise InvalidInput("amendments", "invalid_input.during_with_values")
+
+
+def plan_correction(
+    history: HistorySource, actor: Actor, correction: TermCorrection, attempt: Attempt
+) -> CommandPlan[CorrectPlacements]:
+    """Plan a correction. Raises InvalidInput or Forbidden.
+
+    A faculty may amend its own bookings, and move or swap rooms that only it uses. The rest needs an operator.
+    """
+    if correction.closes or correction.reopens or correction.changes:
+        actor.operator_role()
+    elif not (correction.room_move or correction.swap):
+        actor.role_for([amendment.faculty_id for amendment in correction.amendments])
+
+    def plan(loaded: RequestHistory) -> CommandPlan[CorrectPlacements]:
+        empty = attempt.empty_correction(correction.term, "", loaded.seq)
+        command, problem = attempt.build(empty, correction.days, lambda: _build_correction(loaded, empty, correction))
+        role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])
+        return CommandPlan(command._replace(actor=str(role)), role, problem=problem)
+
+    return history.query(plan)
+
+
+def _build_correction(
+    history: RequestHistory, empty: CorrectPlacements, correction: TermCorrection
+) -> CorrectPlacements:
+    scope = CorrectionScope.of(correction.days, correction.during)
+    builder = CorrectionBuilder(history, empty, scope, correction.seq)
+    changes: list[Change | PlacementChange] = []
+    if correction.room_move:
+        changes += builder.move(*correction.room_move).changes
+    if correction.swap:
+        changes += builder.swap(*correction.swap).changes
+    for change in correction.changes:
+        room, to = builder.canonical_room_name(change.room), change.to and builder.canonical_room_name(change.to)
+        changes.append(change._replace(room=room, to=to).as_simple_change())
+    closing, named_rooms = builder.close(correction.closes, move=correction.move), {each[:3] for each in changes}
+    changes += [change for change in closing.changes if change[:3] not in named_rooms]
+    if correction.returns:
+        changes += moves_back_to_reopened_rooms(builder, correction.reopens)
+    command = scope.apply_to_command(empty, builder.calendar, amends=bool(correction.amendments))._replace(
+        closes=closing.closes,
+        reopens=builder.reopen(correction.reopens).reopens,
+        changes=tuple(changes),
+        amendments=correction.amendments,
+        allow_unplaced=correction.allow_unplaced,
+    )
+    amendments = []
+    for amendment in correction.amendments:
+        term, booking = current_booking(history, amendment.faculty_id, amendment.transaction_id) or ("", None)
+        if booking is None or term != command.term:
+            if correction.restore:
+                raise InvalidCorrection("not_cancelled", {"section": amendment.transaction_id})
+            amendments.append(amendment)  # the servers refuse it
+        elif correction.restore and (day := correction.days.on):
+            return BookingEditor(booking, command._replace(at=None)).restore_meeting(day, during=scope.hours)
+        else:
+            amendments.append(BookingEditor(booking, command).validate_amendment(amendment, scope))
+    return command._replace(amendments=tuple(amendments))

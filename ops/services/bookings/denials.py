@@ -1,0 +1,114 @@
+"""Decide about a denied request: dismiss it, book an offer in its place, or take that booking back."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import Final
+
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import ProgramRequest
+from ops.config.time_zone import now
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.release import BookingRelease, plan_release
+from ops.services.imports.term_for_import import inherit_denied_row_origin
+from ops.services.plans import Actor, CommandPlan, LoadedHistory
+from ops.services.terms.term_dates import find_term_calendar
+from projections.rooms.commands import CorrectPlacements, Release
+from projections.rooms.domain.origin import short_digest
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
+from projections.rooms.queries.explanations import build_explanation
+from projections.rooms.queries.pending_decisions import denial_replaced_by
+from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of, smaller_rooms_for
+from projections.rooms.queries.upcoming import first_remaining_day, remaining_requirements
+
+BOOKABLE_KINDS: Final = (RemedyKind.ASK_AGAIN, RemedyKind.OTHER_TIME, RemedyKind.FEWER_ROOMS)
+"""The remedies that can be booked. Doing without a feature is only advice: it changes what the class needs."""
+
+SMALLER_ROOM: Final = "menor"
+"""The key of the offer with which an operator chooses a room that has too few seats."""
+
+
+def plan_dismissal(actor: Actor, key: tuple[int, str], term: str, attempt: Attempt) -> CommandPlan[CorrectPlacements]:
+    """Plan the dismissal of the denied request with this faculty and id. Raises Forbidden."""
+    role = actor.role_for([key[0]])
+    return CommandPlan(attempt.empty_correction(term, role, 0)._replace(dismisses=(key,)), role)
+
+
+def first_day_for_remedies(history: RequestHistory, booking: Booking) -> date:
+    time, calendar = now(), find_term_calendar(history, booking.term.name, {})
+    return first_remaining_day(booking.hours, calendar, time.date(), time.hour * 60 + time.minute)
+
+
+def remedy_form_key(remedy: Remedy) -> str:
+    """Identify a remedy, so that exactly the rooms and times that the user saw are booked."""
+    return short_digest(repr(remedy))
+
+
+def find_remedy(history: RequestHistory, denied: Booking, key: str, room_id: str = "") -> Remedy | None:
+    """Return the remedy with this key, or None if it is no longer available."""
+    if denied.state != DENIED:
+        return None
+    first_day = first_day_for_remedies(history, denied)
+    if key == SMALLER_ROOM:
+        is_free = any(room.id == room_id for room in smaller_rooms_for(history, denied.number, first_day))
+        return Remedy(RemedyKind.ASK_AGAIN, [room_id]) if is_free else None
+    for remedy in shortfall_of(history, denied.number, build_explanation(history, denied.number), first_day).remedies:
+        if remedy.kind in BOOKABLE_KINDS and remedy_form_key(remedy) == key:
+            return remedy
+    return None
+
+
+def remedy_requirements(history: RequestHistory, denied: Booking, remedy: Remedy) -> Requirements:
+    """Return the requirements for a denied section's remaining meetings, at the remedy's times."""
+    calendar, first_day = find_term_calendar(history, denied.term.name, {}), first_day_for_remedies(history, denied)
+    requirements = remedy.applied_to(remaining_requirements(denied.requirements, calendar, first_day))
+    if requirements.dates:  # the servers derive the hours and weeks of a list of dates
+        requirements = requirements._replace(hours=(), weeks=0)
+    return requirements._replace(schedule=())
+
+
+def plan_offer(
+    history: RequestHistory, actor: Actor, denied: Booking, key: str, room_id: str, booking_id: str
+) -> CommandPlan[ProgramRequest] | None:
+    """Plan the booking of an offer, or return None if it is no longer available. Raises Forbidden."""
+    role, asked = actor.require_role(principals.program(denied.faculty_id)), denied.parameters
+    if key == SMALLER_ROOM:
+        actor.operator_role()
+    if (remedy := find_remedy(history, denied, key, room_id)) is None:
+        return None
+    request = ProgramRequest(
+        denied.program,
+        asked.classrooms,
+        asked.labs,
+        asked.term,
+        booking_id,
+        partial=asked.partial or remedy.kind == RemedyKind.FEWER_ROOMS,
+        fit=remedy_requirements(history, denied, remedy),
+    )
+    if asked.classrooms + asked.labs == 1:
+        request = request._replace(planned=remedy.rooms[0], planned_only=True)
+    request = inherit_denied_row_origin(history, denied.number, denied.faculty_id, request)
+    return CommandPlan(request._replace(over_capacity=key == SMALLER_ROOM), role)
+
+
+def may_undo_placement(history: RequestHistory, booking: Booking) -> bool:
+    """Return whether a booking was made by hand for a denied section, and has not changed since."""
+    last_step = booking.timeline()[-1]
+    is_unchanged = booking.state == CONFIRMED and last_step.seq == booking.confirmed_seq
+    if not is_unchanged or last_step.import_id:
+        return False
+    # A section whose denial was dismissed, as by the undo of its import, would not return to Today.
+    denial = denial_replaced_by(history, booking)
+    return denial is not None and not denial.dismissed_seq
+
+
+def plan_offer_undo(history: RequestHistory, actor: Actor, booking: Booking, reason: str) -> CommandPlan[Release]:
+    """Plan taking back a booking for which `may_undo_placement` holds. Raises Forbidden."""
+    role = actor.role_for([booking.faculty_id])
+    release = plan_release(
+        LoadedHistory(history), actor, booking.key, BookingRelease(), Attempt(reason=reason, read_seq=booking.seq)
+    ).command
+    assert isinstance(release, Release), "only a part of a booking is released by a correction"
+    return CommandPlan(release._replace(is_undo=True), role)

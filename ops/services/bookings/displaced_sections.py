@@ -1,0 +1,146 @@
+"""Find the sections that a closure displaced, and the changes that bring them back when the room reopens."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from ops.services.bookings.corrections import CorrectionBuilder
+from projections.rooms.commands import Change, PlacementChange
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.placements import (
+    Move,
+    apply_moves,
+    meeting_periods,
+    times_in_room,
+    unchanged_meetings,
+    whole_meetings,
+)
+from projections.rooms.domain.requested_dates import all_day_times
+from projections.rooms.domain.term_calendar import is_weekly, times_within_term
+from projections.rooms.history.booking import Booking
+from projections.rooms.queries.room_uses import uses_in_other_terms
+
+
+def moves_back_to_reopened_rooms(
+    corrections: CorrectionBuilder, rooms: Sequence[str]
+) -> tuple[Change | PlacementChange, ...]:
+    """Return the changes that move displaced sections back into rooms that reopen within the corrections' scope.
+
+    A meeting stays where it is if its old room remains closed for part of it or has another occupant, if the
+    section has outgrown that room, or if the meeting's time has changed since.
+    """
+    if corrections.query is None:
+        return ()
+    reopening = _Reopening(corrections, rooms)
+    bookings = corrections.history.revised_bookings(corrections.base_command.term, corrections.seq)
+    # Sections compete for the reopened times, and the first that was displaced returns first.
+    bookings.sort(key=lambda booking: booking.revision_seqs[:1])
+    return tuple(change for booking in bookings for change in reopening.changes_for_section(booking))
+
+
+class _Reopening:
+    def __init__(self, corrections: CorrectionBuilder, rooms: Sequence[str]) -> None:
+        self._correction_builder, self._history, self._seq = corrections, corrections.history, corrections.seq
+        term = self._history.terms[corrections.base_command.term]
+        self._room_ids = ids = term.catalog_at(self._seq).ids
+        self._rooms = term.catalog_at(self._seq).rooms
+        parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times
+        closed_times = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
+        self._unavailable_times_by_room = {
+            room: times - scope if room in parts else times for room, times in closed_times.items()
+        }
+        released_sections = corrections.query.released_sections if corrections.query else ()
+        for section in (*corrections.sections, *released_sections):
+            for room, dated_times in section.placements:
+                self._mark_occupied(room, dated_times.times)
+        for use in uses_in_other_terms(self._history, term, self._seq):
+            for position in positions_in(use.rooms):
+                self._mark_occupied(ids[position], use.times)
+        # For each event that closed one of the rooms: the times of that closure which end now, by room.
+        self._lifted_closures_by_seq: dict[int, dict[str, Times]] = {}
+        ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}
+        for seq, position, _, times, is_closure in reversed(term.closure_changes):
+            if seq <= self._seq and (room := ids[position]) in parts:
+                if is_closure:
+                    self._lifted_closures_by_seq.setdefault(seq, {})[room] = ending_times[room] & times
+                else:
+                    ending_times[room] -= times
+
+    def changes_for_section(self, booking: Booking) -> Iterator[Change | PlacementChange]:
+        seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]
+        if not seqs or booking.ended_seq:
+            return
+        for room, destination, times, _ in self._build_moves_to_former_rooms(booking, seqs):
+            assert destination is not None, "a section returns to a room"
+            old_room = "" if room is None else self._room_ids[room]
+            change = PlacementChange(*booking.key, old_room, self._room_ids[destination])
+            if times == Times.of(booking.hours):
+                yield change.as_simple_change()
+            else:
+                periods = meeting_periods(booking.hours, times)
+                yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in periods)
+
+    def _build_moves_to_former_rooms(self, booking: Booking, closing_seqs: Sequence[int]) -> Iterator[Move]:
+        remaining_placements = booking.placements
+        for seq in closing_seqs:
+            old_placements, new_placements = booking.at(seq - 1).placements, booking.at(seq).placements
+            for room, old_times, as_lab in old_placements:
+                lost_times = self._still_suitable_times(
+                    booking, seq, room, old_times - times_in_room(new_placements, room)
+                )
+                times = self._recoverable_times(booking, seq, room, lost_times)
+                moves = []
+                for other in remaining_placements:
+                    if other.as_lab == as_lab and (
+                        common_times := (other.times - times_in_room(old_placements, other.room)) & times
+                    ):
+                        moves.append(Move(other.room, room, common_times))
+                        times -= common_times
+                gained_times = union(
+                    placement.times - times_in_room(old_placements, placement.room)
+                    for placement in new_placements
+                    if placement.as_lab == as_lab
+                )
+                if times_without_room := times - (
+                    gained_times & union(placement.times for placement in remaining_placements)
+                ):
+                    moves.append(Move(None, room, times_without_room))
+                remaining_placements = apply_moves(remaining_placements, [move._replace(to=None) for move in moves])
+                self._mark_occupied(self._room_ids[room], union(move.times for move in moves))
+                yield from moves
+
+    def _still_suitable_times(self, booking: Booking, seq: int, room: int, times: Times) -> Times:
+        """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
+        old_requirements, now = booking.at(seq).requirements, booking.requirements
+        times &= unchanged_meetings(old_requirements.times, now.times)
+        seats, calendar = self._rooms[room].seats, self._correction_builder.calendar
+
+        def has_outgrown(old_enrollment: int, enrollment: int) -> bool:
+            return 0 < seats < enrollment and enrollment > old_enrollment
+
+        if calendar is None or not (old_requirements.earlier_seats or now.earlier_seats):
+            return NEVER if has_outgrown(old_requirements.seats, now.seats) else times
+        days = {occurrence.day for occurrence in calendar.occurrences(times)}
+        return times - all_day_times(
+            (day for day in days if has_outgrown(old_requirements.seats_on(day), now.seats_on(day))), calendar
+        )
+
+    def _recoverable_times(self, booking: Booking, seq: int, room: int, lost_times: Times) -> Times:
+        """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""
+        hours, parts = booking.hours, self._correction_builder.parts_of(self._room_ids[room])
+        lifted_times = union(self._lifted_closures_by_seq[seq].get(part, NEVER) for part in parts)
+        taken_times = union(self._unavailable_times_by_room.get(part, NEVER) for part in parts)
+        blocked_times = times_within_term(self._correction_builder.calendar, taken_times, is_weekly(hours))
+        available_times = lost_times - whole_meetings(hours, blocked_times)
+        times = available_times & whole_meetings(hours, lifted_times)
+        if not times:
+            return NEVER
+        # A closure from today also moves the earlier days of a section that has no meeting times or has not met yet.
+        scope = self._correction_builder.date_scope
+        earlier_days = scope.for_request(booking.requirements, self._correction_builder.calendar).times - scope.times
+        return times | (available_times & earlier_days)
+
+    def _mark_occupied(self, room: str, times: Times) -> None:
+        for part in self._correction_builder.parts_of(room):
+            self._unavailable_times_by_room[part] = self._unavailable_times_by_room.get(part, NEVER) | times

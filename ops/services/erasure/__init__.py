@@ -1,0 +1,1 @@
+"""Internal: erase a person from a stopped cluster's logs and files."""

@@ -1,0 +1,32 @@
+"""The errors of imports and their undo."""
+
+from __future__ import annotations
+
+from ops.errors import REFUSED, UNREACHABLE, OperationError
+
+
+class ImportRefused(OperationError):
+    """An import or undo cannot go on, and repeating it would not help. `field` names the input at fault, if any."""
+
+    def __init__(self, message: str, code: str | None, field: str | None = None) -> None:
+        super().__init__(message, REFUSED)
+        self.code, self.field = code, field
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (str(self), self.code, self.field)
+
+
+class ImportInterrupted(OperationError):
+    """The servers stopped answering. Repeating the import or undo continues it."""
+
+
+class ImportNotFound(OperationError):
+    """The log has no changes of the import to undo."""
+
+
+class FacultyUnreachable(OperationError):
+    """A request could not be delivered, because its faculty's process is not running."""
+
+    def __init__(self, message: str, faculty_id: int) -> None:
+        super().__init__(message, UNREACHABLE)
+        self.faculty_id = faculty_id

@@ -1,0 +1,215 @@
+"""Import a list: plan it, send it, and plan the remaining rows again when rooms were taken in the meantime."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import ClassVar, Final
+
+from es.replication.fold import Fold
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms.client.sender import Sender
+from ops.lists.requests import RequestImport
+from ops.services.bookings.new_requests import default_start_date
+from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.import_limits import ExceededLimit, find_exceeded_limit
+from ops.services.imports.import_preview import (
+    PlanningProgress,
+    preview_import,
+    preview_with_progress,
+    unreadable_row_sections,
+)
+from ops.services.imports.log_access import ImportLog
+from ops.services.imports.permissions import may_change_faculty, operator_of, requestable_faculties
+from ops.services.imports.preview_mismatches import (
+    MismatchCause,
+    PreviewMismatch,
+    find_mismatch_cause,
+    options_for_remaining_rows,
+)
+from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
+from ops.services.plans import Actor
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.import_options import ListContext
+from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
+
+REPLANS_MAX: Final = 5
+"""How often an unattended import plans its remaining rows again. Then it sends them all."""
+
+MISMATCHES_PER_QUERY: Final = 100
+"""One booking during an import can change the room of every later row. Pages are served between these groups."""
+
+
+@dataclass
+class ListImport:
+    """The import of one list. Call `plan`, and then `send`; both block.
+
+    A front end overrides `show_planning`, `show_sending`, `send_round` and `replan` to display progress, or to let the
+    user confirm a new plan.
+
+    - `whole_term`: whether it also applies to the days of a running term that are over
+    - `bypasses_faculties`: False if the requests go through faculty processes, so that the term's rules apply
+    - `preview`: the result of `plan`; without one, the rows are sent in file order
+    - `mismatches`: the results that differ from the preview, each with its cause
+    - `was_outdated`: whether another import changed the term between the preview and the start of this one
+    """
+
+    log: ImportLog
+    config: ClusterConfig
+    actor: Actor
+    term: str
+    parsed_file: RequestImport
+    options: ImportOptions
+    whole_term: bool = False
+    bypasses_faculties: bool = True
+    preview: ListPreview | None = None
+    submission: BulkSubmission | None = None
+    mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
+    was_outdated: bool = False
+
+    is_in_foreground: ClassVar[bool] = False
+    """Whether signals and unanswered rows stop the import. Otherwise it continues after a failover."""
+
+    def plan(self, earlier: ListPreview | None = None) -> ListPreview:
+        """Plan and dry-run the rows. They keep the rooms of an `earlier` preview where possible.
+
+        Raises OperationError if there is no log.
+        """
+        since = default_start_date(whole_term=self.whole_term)
+        self.options = self.options._replace(since=since, by_faculty=operator_of(self.actor) is None)
+        self.preview = self._compute_preview(self.options, earlier)
+        return self.preview
+
+    def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+        """Return a new preview of an import that is being sent, or None to stop sending."""
+        return self._compute_preview(options, earlier)
+
+    def show_planning(self, progress: PlanningProgress) -> None:
+        """Display the planner's progress."""
+
+    def show_sending(self, sent_count: int) -> None:
+        """Display the number of requests that have a result."""
+
+    @property
+    def exceeded_limit(self) -> ExceededLimit | None:
+        """The limit that the import would exceed. If there is one, nothing may be sent."""
+        return find_exceeded_limit(self.parsed_file.requests, None if self.preview is None else self.preview.rows)
+
+    def find_overwritten_corrections(self) -> list[str]:
+        """Return the sections that the import would change or release, and that were corrected since its preview."""
+        if self.preview is None or not (self.preview.changed_rows or self.preview.withdrawn_bookings):
+            return []
+        return self.log.query(partial(sections_corrected_since_preview, preview=self.preview))
+
+    def prepare_submission(self, sender: Sender, *, pauses_on_mismatch: bool = True) -> BulkSubmission:
+        """Return the submission for `send`. Call `require_permission` first, unless the actor holds the keys."""
+        self.submission = BulkSubmission(
+            # The requests are part of the digest by which a retry continues an import, also after an upgrade.
+            self.parsed_file.requests if self.is_in_foreground else self.requests,
+            self.term,
+            sender,
+            self.preview,
+            since=self.options.since,
+            pauses_on_mismatch=pauses_on_mismatch,
+            operator=operator_of(self.actor),
+            progress=self.show_sending,
+            answers=self.parsed_file.answers_to_save,
+        )
+        return self.submission
+
+    @property
+    def requests(self) -> Sequence[ImportedRequest]:
+        """The requests in file order."""
+        return self.parsed_file.requests if self.preview is None else self.preview.imported_requests
+
+    def send(self, submission: BulkSubmission, *, is_unattended: bool) -> None:
+        """Send until every row has a result, or the import cannot continue. Raises what `BulkSubmission.send` does."""
+        # Once this import has started, earlier ones can add nothing. But what they added since its preview would make a
+        # changed row look new, and book it twice.
+        start_seq = submission.start()
+        may_have_missed_events = start_seq > submission.preview.seq + 1 or (start_seq and submission.is_continued)
+        if submission.preview.rows and may_have_missed_events:
+            overlaps = partial(_overlaps_other_import, submission=submission, start_seq=start_seq)
+            self.was_outdated = self.log.query_after(overlaps, submission.last_receipt)
+            if self.was_outdated and not self._adopt_new_plan(submission, submission.preview.options):
+                submission.is_halted = True
+                return
+        submission.save_answers()
+        for attempt in itertools.count(1):
+            unresolved_count = len(submission.unresolved_requests)
+            causes = self.send_round(submission)
+            if submission.is_complete or submission.takes_whole_week:
+                return
+            if not (submission.is_halted and (submission.mismatches or submission.move_refusal is not None)):
+                if not self.is_in_foreground and len(submission.unresolved_requests) < unresolved_count:
+                    continue  # a failover only interrupted the list
+                return
+            if is_unattended and attempt > REPLANS_MAX:
+                return
+            options = options_for_remaining_rows(submission.preview.options, causes)
+            withdrawals = submission.preview.withdrawn_bookings
+            if all(booking.transaction_id in submission.withdrawn_ids for booking in withdrawals):
+                options = options._replace(releases_missing=False)  # only what the first preview showed is released
+            if is_unattended and attempt == REPLANS_MAX:
+                options, submission.pauses_on_mismatch = options._replace(move=False), False
+            if not self._adopt_new_plan(submission, options):
+                return
+
+    def send_round(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+        """Send the unanswered rows until the submission pauses, and return why results differ from the preview."""
+        submission.send(stops_on_signals=self.is_in_foreground)
+        causes: list[MismatchCause] = []
+        for start in range(0, len(submission.mismatches), MISMATCHES_PER_QUERY):
+            find_causes = partial(_find_mismatch_causes, submission.mismatches[start : start + MISMATCHES_PER_QUERY])
+            causes += self.log.query_after(find_causes, submission.last_receipt)
+        self.mismatches += zip(submission.mismatches, causes, strict=True)
+        return causes
+
+    def _adopt_new_plan(self, submission: BulkSubmission, options: ImportOptions) -> bool:
+        preview = self.replan(options, submission.preview)
+        if preview is not None:
+            submission.adopt_preview(preview)
+        return preview is not None
+
+    def _compute_preview(self, options: ImportOptions, earlier: ListPreview | None) -> ListPreview:
+        # The plan must know what has been sent so far.
+        receipt = None if self.submission is None else self.submission.last_receipt
+        history = self.log.query_after(partial(read_import_history, term=self.term), receipt)
+        unclear_sections = unreadable_row_sections(self.parsed_file)
+        context = ListContext(history, unclear_sections, self._changeable_faculties(), self.bypasses_faculties)
+
+        def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:
+            preview = partial(preview_import, state, self.parsed_file.requests, self.config, self.term, options)
+            return preview_with_progress(partial(preview, earlier_preview=earlier, context=context))
+
+        for item in self.log.query_state(preview_on):
+            if isinstance(item, PlanningProgress):
+                self.show_planning(item)
+        assert isinstance(item, ListPreview), "the last item is the preview"
+        return item
+
+    def _changeable_faculties(self) -> frozenset[int] | None:
+        """Return the faculties whose cross-listed classes another faculty's rows may change, or None for all."""
+        if self.actor.is_key and operator_of(self.actor):
+            return None
+        faculty_ids = requestable_faculties(self.config, self.actor)
+        return frozenset(faculty_id for faculty_id in faculty_ids if may_change_faculty(self.actor, faculty_id))
+
+
+def _find_mismatch_causes(mismatches: Sequence[PreviewMismatch], history: RequestHistory) -> list[MismatchCause]:
+    return [find_mismatch_cause(history, mismatch) for mismatch in mismatches]
+
+
+def _overlaps_other_import(history: RequestHistory, submission: BulkSubmission, start_seq: int) -> bool:
+    """Return whether another import or an undo logged events between a submission's preview and its start."""
+    if history.seq < start_seq:
+        return True
+    # The start of an import that continues logs nothing, so `start_seq` may precede the events that matter.
+    end_seq = history.seq + 1 if submission.is_continued else start_seq
+    for seq in range(submission.preview.seq + 1, end_seq):
+        attribution = history.attribution(seq)
+        if attribution is not None and (attribution.import_id or attribution.undone_import_id):
+            return True
+    return False

@@ -1,0 +1,141 @@
+"""Import a section list without asking anyone, like `aulario import --again --yes`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import NamedTuple
+
+from nodes.config.cluster import ClusterConfig
+from nodes.rooms import principals
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.wire.messages import FAILED, Receipt
+from ops.errors import UNREACHABLE
+from ops.lists.faculty_lookup import FacultyResolver
+from ops.services.bookings.submit import FOR_WHOLE_WEEK
+from ops.services.errors import Forbidden
+from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.errors import ImportInterrupted, ImportRefused
+from ops.services.imports.import_results import ImportReport
+from ops.services.imports.list_import import ListImport
+from ops.services.imports.list_reader import ListReader
+from ops.services.imports.log_access import ImportLog
+from ops.services.imports.permissions import requestable_faculties, require_permission
+from ops.services.imports.section_list_parser import Section, cell_text, parse_section_list
+from ops.services.imports.section_results import ImportResult, build_import_result
+from ops.services.imports.term_for_import import stored_receipts
+from ops.services.plans import Actor, HistorySource
+from ops.text.import_plans import unrelated_list_warning
+from ops.text.translations import get_translations
+from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, TERM_CLOSED, UNAVAILABLE
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.preview import ImportOptions, ListPreview
+
+
+class SectionsToImport(NamedTuple):
+    """A section list and its options. With `keeps_existing`, changed rows are added as further requests."""
+
+    term: str
+    rows: Sequence[Section]
+    keeps_existing: bool = False
+    whole_term: bool = False
+    releases_missing: bool = False
+    list_name: str = ""
+
+
+def check_sections(history: HistorySource, config: ClusterConfig, actor: Actor, sections: SectionsToImport) -> set[int]:
+    """Return the faculties that a list names. Raises Forbidden, or ImportRefused if its term is closed."""
+    if not requestable_faculties(config, actor):
+        raise Forbidden(f"{actor.name} does not act for the programs of any faculty (program:F/*)")
+    resolver, term = FacultyResolver(config.faculty_names()), sections.term
+    numbers = (resolver.find_id(cell_text(faculty)) for faculty in {row.faculty for row in sections.rows})
+    faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
+    for faculty_id in sorted(faculty_ids):
+        actor.require_role(principals.program(faculty_id))
+    if history.query(lambda loaded: term in loaded.terms and loaded.terms[term].closed_seq is not None):
+        raise ImportRefused(f"the term {term} is closed", TERM_CLOSED, "term")
+    return faculty_ids
+
+
+def import_sections(
+    log: ImportLog,
+    config: ClusterConfig,
+    get_actor: Callable[[], Actor],
+    sections: SectionsToImport,
+    sender: Sender | None,
+    on_send: Callable[[int], None] = lambda _request_count: None,
+) -> ImportResult:
+    """Return every row's final result or, without a `sender`, its previewed one. Call `check_sections` first.
+
+    `get_actor` is called again after each plan, because roles may be revoked in the meantime. Raises Forbidden or
+    ImportRefused; after another OperationError, the same call continues the import.
+    """
+    reader = log.query(partial(ListReader.for_term, config=config, term=sections.term))
+    parsed_list = parse_section_list(sections.rows, sections.term, config.faculty_names(), reader.details)
+    options = ImportOptions(
+        again=True,
+        replaces=not sections.keeps_existing,
+        list_name=sections.list_name,
+        releases_missing=sections.releases_missing,
+    )
+    job = _UnattendedImport(
+        log,
+        config,
+        get_actor(),
+        sections.term,
+        parsed_list.parsed_file,
+        options,
+        sections.whole_term,
+        get_actor=get_actor,
+    )
+    preview, receipts = job.plan(), {}
+    job.actor, submission = get_actor(), None
+    if sender is not None:
+        require_permission(job.actor, preview)
+    if (limit := job.exceeded_limit) is not None:
+        detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
+        raise ImportRefused(detail, LIMIT_REACHED, f"sections[{limit.line - 1}]")
+    if sender is not None:
+        on_send(len(job.requests))
+        submission = job.prepare_submission(sender)
+        job.send(submission, is_unattended=True)
+        receipts = log.query_after(partial(_read_receipts, submission), submission.last_receipt, submission.preview.seq)
+        _require_final_results(submission)
+    report = ImportReport(job.parsed_file, preview, get_translations("en"), submission)
+    import_id = None if submission is None else submission.import_id or None
+    warning = unrelated_list_warning(preview, sections.term, get_translations("en")) or None
+    return build_import_result(sections.rows, parsed_list, report, preview, receipts, import_id, warning)
+
+
+@dataclass(kw_only=True)
+class _UnattendedImport(ListImport):
+    get_actor: Callable[[], Actor]
+
+    def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+        if (preview := super().replan(options, earlier)) is not None:
+            require_permission(self.get_actor(), preview)
+        return preview
+
+
+def _read_receipts(submission: BulkSubmission, history: RequestHistory) -> dict[str, Receipt]:
+    """Return the receipts of the rows that were not sent. Raises ImportInterrupted until all results can be read."""
+    # The results of unchanged rows come from the preview, which can be ahead of the history.
+    if history.seq < max(submission.last_seq, submission.preview.seq):
+        raise ImportInterrupted("the log on this machine does not have the result yet", UNREACHABLE)
+    return stored_receipts(history, submission.preview)
+
+
+def _require_final_results(submission: BulkSubmission) -> None:
+    """Raise OperationError if a row has no result, or one that reflects the state of the cluster."""
+    if submission.takes_whole_week:
+        raise ImportRefused(FOR_WHOLE_WEEK.removeprefix("note: "), FAILED)
+    if not submission.is_complete:
+        raise ImportInterrupted(
+            f"{len(submission.unresolved_requests)} of the requests have no result yet", UNREACHABLE
+        )
+    for response in submission.results.values():
+        if response.status == UNAVAILABLE:
+            raise ImportRefused(response.reason or response.status, response.code)
+        if response.code == ACK_TIMEOUT:
+            raise ImportInterrupted("a faculty could not confirm its rooms in time", UNREACHABLE)

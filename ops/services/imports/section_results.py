@@ -1,0 +1,145 @@
+"""The response to a section list: each row's result, and the allocated sections that the list lacks."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import cache
+from typing import Annotated, Literal, cast
+
+import msgspec
+from msgspec import Meta
+
+from nodes.rooms.wire import messages
+from nodes.rooms.wire.schema import Res
+from ops.services.imports.import_results import ImportReport, RowKind
+from ops.services.imports.section_list_parser import ParsedList, Section
+from ops.services.json_types import Receipt, to_api_receipt
+from ops.text.amendments import summarize_meetings
+from ops.text.translations import get_translations
+from projections.rooms.commands import CANCELED
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import week_numbering_calendar
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.preview import ListPreview
+from projections.rooms.planning.preview_results import UnpairedBooking
+
+_Status = Literal["ACCEPTED", "DENIED", "CANCELED", "INVALID", "UNCLEAR"]
+
+
+class ChangedValue(msgspec.Struct):
+    """A value in which a row differs from its booking, in words."""
+
+    field: Annotated[
+        str,
+        Meta(
+            description="`seats`, `times`, `rooms`, `room`, `needs`, `sections` (names), `faculty`, `list`, "
+            "`accounts` or `details.NAME`."
+        ),
+    ]
+    before: str
+    after: str
+    conflict: Annotated[bool, Meta(description="Whether the booking keeps its value.")]
+
+
+class SectionResult(msgspec.Struct):
+    """The result of one row. If its change is DENIED, the section keeps its rooms and earlier times."""
+
+    id: int | str | None
+    status: _Status
+    transaction_id: str | None
+    rooms: Annotated[list[str], Meta(description="The section's current rooms.")]
+    reason: str | None
+    receipt: Receipt | None
+    notes: Annotated[list[str], Meta(description="Warnings for people, such as a room that is too small.")]
+    dates: Annotated[str | None, Meta(description="The section's meetings in words, if the term has dates.")] = None
+    change: Annotated[RowKind, Meta(description="What the import does with the row.")] = RowKind.UNCLEAR
+    changes: list[ChangedValue] = []
+    meetings: Annotated[list[str], Meta(description="In words, the meetings that are removed, added or moved.")] = []
+
+
+class MissingSection(msgspec.Struct):
+    """An allocated section of the list's faculties that the list lacks."""
+
+    faculty_id: int
+    transaction_id: str
+    program: str
+    group: str | None
+    rooms: list[str]
+    imported: Annotated[bool, Meta(description="Whether this list made it, so that `release_missing` releases it.")]
+    released: bool
+
+
+class ImportResult(msgspec.Struct):
+    counts: Annotated[dict[str, int], Meta(description="The number of rows with each status that occurs.")]
+    missing: list[MissingSection]
+    sections: list[SectionResult]
+    changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
+    import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
+    warning: Annotated[str | None, Meta(description="Set if the list matches almost nothing in a filled term.")] = None
+
+
+def build_import_result(
+    rows: Sequence[Section],
+    parsed_list: ParsedList,
+    report: ImportReport,
+    preview: ListPreview,
+    receipts: Mapping[str, messages.Receipt],
+    import_id: str | None = None,
+    warning: str | None = None,
+) -> ImportResult:
+    """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
+    unclear = {result.line - 1: result for result in report.unreadable_rows}
+    describe = cache(_dates_in_words)
+    entries = []
+    for index, row in enumerate(rows):
+        request = parsed_list.request_index_by_row.get(index)
+        result = unclear[index] if request is None else report.rows[request]
+        receipt = result.result.receipt if isinstance(result.result, Res) else None
+        receipt = receipt or receipts.get(result.transaction_id or "")
+        calendar = week_numbering_calendar((result.request and result.request.fit) or ANY, report.calendar)
+        dates = describe(result.times, calendar) if result.times and calendar else None
+        entries.append(
+            SectionResult(
+                row.id,
+                cast(_Status, result.status),
+                result.transaction_id,
+                list(result.rooms),
+                result.reason or None,
+                to_api_receipt(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
+                [*parsed_list.notes.get(index, ()), *filter(None, (result.room_problem, *result.notes))],
+                dates,
+                result.kind,
+                [ChangedValue(**change.to_json_fields()) for change in result.changes],
+                list(result.meetings),
+            )
+        )
+    missing = [
+        _build_missing_section(booking, is_imported=True, is_released=result.status == CANCELED)
+        for booking, result in zip(preview.missing, report.missing_bookings, strict=True)
+        if not booking.is_denied
+    ]
+    changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
+    changes[RowKind.MISSING] = len(missing)
+    missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
+    counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
+    return ImportResult(counts, missing, entries, changes, import_id, warning)
+
+
+def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:
+    return summarize_meetings(DatedTimes(Times.of(times), times, calendar), get_translations("en"))
+
+
+def _build_missing_section(booking: UnpairedBooking, *, is_imported: bool, is_released: bool) -> MissingSection:
+    return MissingSection(
+        booking.faculty_id,
+        booking.transaction_id,
+        booking.program,
+        booking.fit.group or None,
+        list(booking.rooms),
+        is_imported,
+        is_released,
+    )

@@ -1,0 +1,1 @@
+"""Use cases that open, date, regulate and close terms."""

@@ -1,1 +1,0 @@
-"""Presentation helpers that several pages share."""

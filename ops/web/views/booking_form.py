@@ -1,0 +1,293 @@
+"""Read the booking form, and find the rooms that are free for what it describes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+from typing import Final
+
+from es.name_validation import clean_text, find_name_error
+from ops.config.time_zone import today
+from ops.lists.tables.cells import split_labels
+from ops.services.bookings.book import NewBooking
+from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.new_requests import apply_date_range, validate_details
+from ops.services.days import DayRange
+from ops.text.dates import date_in_words, meeting_in_words
+from ops.text.meeting_times import join_with_and, time_range_in_words
+from ops.text.refusals import violation_in_words
+from ops.text.translations import Translations
+from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.date_fields import (
+    DAY_MINUTES,
+    InvalidField,
+    describe_breaks,
+    parse_date_in_term,
+    parse_time_range,
+)
+from ops.web.views.links import format_time_input
+from ops.web.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
+from projections.rooms.domain.catalog import SEATS_MAX, Room
+from projections.rooms.domain.limits import LABELS_ASKED_MAX
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
+from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import Occurrence, requested_times
+from projections.rooms.history.booking import Booking
+from projections.rooms.queries.availability import Availability
+
+FIELDS: Final = (
+    "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
+    "nota", "periodo", "id",
+)  # fmt: skip
+
+WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
+REPETITIONS: Final = WEEKLY, BIWEEKLY, WORKDAYS
+"""The values of the field `repetir`, which is empty for a single meeting."""
+
+_SATURDAY: Final = 5
+_SHORTEST_MINUTES: Final = 30
+_SUGGESTED_STARTS: Final = range(7 * 60, 21 * 60 + 1, 15)
+
+
+class BookingForm:
+    """The booking that the form's values describe, in a term with dates.
+
+    - `errors`: a message for each invalid field, under `aula` if the chosen room cannot be booked, and under
+      `reglas` if the booking breaks a rule of the term
+    - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
+    - `excluded_rooms`: the suitable free rooms that a rule of the term removes from `free_rooms`
+    """
+
+    def __init__(
+        self,
+        values: Mapping[str, str],
+        faculty_id: int,
+        availability: Availability,
+        limits: BookingLimits,
+        translate: Translations,
+    ) -> None:
+        assert availability.calendar is not None
+        self._form_values, self._faculty_id, self._translate = values, faculty_id, translate
+        self._availability, self.calendar = availability, availability.calendar
+        self.limits = limits
+        self.errors: dict[str, str] = {}
+        self.room = self._chosen_room()
+        self.meetings: Sequence[Occurrence] = ()
+        self.free_rooms: Sequence[Room] = ()
+        self.excluded_rooms: Sequence[Room] = ()
+        self._requirements, self._fields, self._days = Requirements(), BookingFields(), DayRange()
+        self._is_in_break = False
+        self._days_skipped_for_breaks: list[date] = []
+        self._validate_text_fields()
+        try:
+            self._fields, self._days = self._read_times()
+            self._fields.seats, self._fields.needs = self._read_attendee_count(), self._read_features()
+        except InvalidField as error:
+            self.errors[error.name] = error.message
+            return
+        stated = Requirements(**self._fields.values)
+        self._requirements = apply_date_range(stated, self.calendar, self._days.first, self._days.last)
+        hours = resolve_dates(self._requirements, self.calendar).times
+        times = requested_times(self.calendar, hours)
+        self.meetings = self.calendar.occurrences(times)
+        self._is_in_break = limits.find_break(self._requirements, self.calendar) is not None
+        candidates = self._rooms_free_during(times)
+        self.free_rooms = limits.allowed_rooms(candidates, self._requirements, self.calendar)
+        allowed = set(self.free_rooms)
+        self.excluded_rooms = [room for room in candidates if room not in allowed]
+        if violation := limits.find_violation(self._requirements, self.calendar, self.room):
+            self.errors["reglas"] = violation_in_words(*violation, translate)
+        elif self.room is not None and self.room not in self.free_rooms:
+            problems = room_problems(availability, self.room, times, self._requirements, faculty_id, translate)
+            self.errors["aula"] = " ".join(problems)
+
+    def to_booking(self, term: str) -> NewBooking:
+        """Return the booking of the chosen room. The form must have no errors."""
+        values, title = self._form_values, clean_text(self._form_values["titulo"])
+        details = {"title": title, "contact": values["contacto"]}
+        if self.limits.is_for_requester:
+            details = {"note": values["nota"]}
+        return NewBooking(
+            id=values["id"],
+            faculty=self._faculty_id,
+            program=title,
+            term=term,
+            room=self.room,
+            fields=replace(self._fields, details=tuple(details.items())),
+            days=self._days,
+        )
+
+    def room_ids_without_approval(self) -> set[str]:
+        """Return the free rooms that a requester gets at once."""
+        if not self.limits.is_for_requester:
+            return set()
+        return {room.id for room in self.free_rooms if not self.needs_approval(room)}
+
+    def needs_approval(self, room: Room) -> bool:
+        return self.limits.needs_approval(room, len(self.meetings), self._is_in_break)
+
+    def why_rooms_are_excluded(self) -> str:
+        """Name the rule that removes free rooms from the list, or return ""."""
+        rules, translate = self.limits.rules, self._translate
+        if rules is None or not self.excluded_rooms or self.room in self.free_rooms:
+            return ""
+        rooms = [room for room in self.excluded_rooms if rules.may_request(room)]
+        if rooms and (violation := self.limits.find_violation(self._requirements, self.calendar, rooms[0])):
+            rule = violation_in_words(*violation, translate)
+        elif self.free_rooms:
+            return ""  # rooms that are never open to requests matter only if no other room is left
+        else:
+            rule = translate("ask_room.not_requestable")
+        excluded = translate("ask_room.excluded", count=len(rooms or self.excluded_rooms))
+        return f"{excluded} {rule} {translate('ask_room.ask_coordinator')}"
+
+    def when_in_words(self) -> str:
+        if len(self.meetings) == 1:
+            return meeting_in_words(self.meetings[0], self._translate)
+        days = [date_in_words(meeting.day, self._translate) for meeting in self.meetings]
+        return self._translate("book.series", count=len(days), first=days[0], last=days[-1])
+
+    def date_notes(self) -> list[str]:
+        """Return what the user may have overlooked about the dates."""
+        translate, notes = self._translate, list[str]()
+        if not self.meetings:
+            return notes
+        first_day = self.meetings[0].day
+        if first_day < today():
+            notes.append(translate("book.past", day=date_in_words(first_day, translate)))
+        return notes + describe_breaks(self.meetings, self.calendar, translate)
+
+    def skipped_dates(self) -> str:
+        """List the dates that a repetition leaves out because they are in a break."""
+        days = [date_in_words(day, self._translate) for day in self._days_skipped_for_breaks]
+        return join_with_and(days, self._translate) if days else ""
+
+    def free_until(self) -> int | None:
+        """Return when the chosen room is next in use on the day of a single meeting, in minutes since midnight."""
+        if self.room is None or len(self.meetings) != 1 or "aula" in self.errors:
+            return None
+        return free_until(self._availability, self.room, self.meetings[0])
+
+    def other_times(self) -> list[tuple[str, str]]:
+        """Suggest an earlier, a shorter and a later time at which a room is free, each as a field value and a text."""
+        if self.free_rooms or not self.meetings or not self._rooms_free_during(NEVER):
+            return []
+        _, start, end = self.meetings[0]
+        shifted = [(other, other + end - start) for other in _SUGGESTED_STARTS if other + end - start <= DAY_MINUTES]
+        earlier = [times for times in reversed(shifted) if times[0] < start]
+        shorter = [(start, other) for other in reversed(range(start + _SHORTEST_MINUTES, end, SLOT_MINUTES))]
+        later = [times for times in shifted if times[0] > start]
+        suggestions = []
+        for candidates in (earlier, shorter, later):
+            for times in candidates:
+                spans = (span_on_date(meeting.day, *times, self.calendar) for meeting in self.meetings)
+                moved = Requirements(dates=tuple((str(meeting.day), *times) for meeting in self.meetings))
+                if self.limits.allowed_rooms(self._rooms_free_during(Times.of_spans(spans)), moved, self.calendar):
+                    suggestions.append(("-".join(map(format_time_input, times)), time_range_in_words(*times)))
+                    break
+        return suggestions
+
+    def why_no_room_suits(self) -> str:
+        return why_no_room_suits(self._availability.catalog, self._requirements, self._faculty_id, self._translate)
+
+    def _rooms_free_during(self, times: Times) -> list[Room]:
+        catalog = self._availability.catalog
+        free = self._availability.free_during(times) & catalog.rooms_open_to(self._faculty_id)
+        return suitable_rooms(catalog, free, self._requirements)
+
+    def _chosen_room(self) -> Room | None:
+        name, rooms = self._form_values["aula"], self._availability.catalog.current_rooms
+        matches = [room for room in rooms if room.id == name]
+        matches = matches or [room for room in rooms if normalize_name(room.id) == normalize_name(name)]
+        if name and len(matches) == 1:
+            return matches[0]
+        self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)
+        return None
+
+    def _validate_text_fields(self) -> None:
+        title, contact = self._form_values["titulo"], self._form_values["contacto"]
+        if find_name_error(clean_text(title)):
+            self.errors["titulo"] = self._translate("book.wrong.title")
+            return
+        try:
+            validate_details([("title", title), ("contact", contact)])
+        except ValueError:
+            self.errors["contacto"] = self._translate("book.wrong.contact")
+        try:
+            validate_details([("note", self._form_values["nota"])])
+        except ValueError:
+            self.errors["nota"] = self._translate("book.wrong.note")
+
+    def _read_attendee_count(self) -> int:
+        text = self._form_values["personas"] or "0"
+        if not (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= SEATS_MAX):
+            raise InvalidField("personas", self._translate("amend.bad_enrollment", most=SEATS_MAX))
+        return int(text)
+
+    def _read_features(self) -> tuple[str, ...]:
+        features = tuple(split_labels(self._form_values["necesita"]))
+        if len(features) > LABELS_ASKED_MAX:
+            raise InvalidField("necesita", self._translate("book.wrong.features", most=LABELS_ASKED_MAX))
+        return features
+
+    def _read_times(self) -> tuple[BookingFields, DayRange]:
+        values, calendar, translate = self._form_values, self.calendar, self._translate
+        first = parse_date_in_term("fecha", values["fecha"], calendar, translate)
+        start, end = parse_time_range(values["desde"], values["hasta"], translate)
+        repetition = values["repetir"]
+        if not repetition:
+            return BookingFields(dates=((str(first), start, end),)), DayRange()
+        if repetition not in REPETITIONS:
+            raise InvalidField("repetir", translate("book.wrong.repetition"))
+        last = (
+            parse_date_in_term("ultimo", values["ultimo"], calendar, translate) if values["ultimo"] else calendar.last
+        )
+        if last < first:
+            raise InvalidField("ultimo", translate("single_date.reversed", first=first, last=last))
+        days = _expand_repetition_dates(first, last, repetition)
+        self._days_skipped_for_breaks = [day for day in days if calendar.break_on(day)]
+        class_days = [day for day in days if not calendar.break_on(day)]
+        if not class_days:
+            raise InvalidField("fecha", translate("book.wrong.no_meeting"))
+        if repetition == BIWEEKLY or len(class_days) == 1:
+            return BookingFields(dates=tuple((str(day), start, end) for day in class_days)), DayRange()
+        midnights = {day.weekday() * SLOTS_A_DAY for day in days}
+        hours = sorted_hours((slot + start // SLOT_MINUTES, slot + end // SLOT_MINUTES) for slot in midnights)
+        return BookingFields(hours=hours), DayRange(first, last)
+
+
+def form_values_of(booking: Booking) -> dict[str, str]:
+    """Return the values of the form that asks for a booking again.
+
+    If the form cannot express its repetition, they describe the first meeting.
+    """
+    calendar, requirements = booking.calendar, booking.requirements
+    values = {
+        "titulo": booking.name,
+        "periodo": booking.term.name,
+        "facultad": str(booking.faculty_id),
+        "aula": booking.term.catalog.ids[booking.placements[0].room],
+        "personas": str(requirements.seats or ""),
+        "necesita": ", ".join(requirements.needs),
+        "repite": str(booking.number),  # stands for its note, which must not be in a URL
+    }
+    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
+    if calendar is None or not meetings:
+        return values
+    first, start, end = meetings[0]
+    values |= {"fecha": str(first), "desde": format_time_input(start), "hasta": format_time_input(end)}
+    for repetition in REPETITIONS if len(meetings) > 1 else ():
+        days = _expand_repetition_dates(first, meetings[-1].day, repetition)
+        if list(meetings) == [(day, start, end) for day in days if not calendar.break_on(day)]:
+            return values | {"repetir": repetition, "ultimo": str(meetings[-1].day)}
+    return values
+
+
+def _expand_repetition_dates(first: date, last: date, repetition: str) -> list[date]:
+    step = {WORKDAYS: 1, WEEKLY: 7, BIWEEKLY: 14}[repetition]
+    days = [first + timedelta(offset) for offset in range(0, (last - first).days + 1, step)]
+    return [day for day in days if day.weekday() < _SATURDAY] if repetition == WORKDAYS else days

@@ -1,0 +1,103 @@
+"""Internal: the part of a booking's page that is the same for staff and lecturers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from starlette.requests import Request
+
+from ops.config.time_zone import today
+from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
+from ops.text.meeting_times import prevent_line_breaks
+from ops.text.requests import named_rooms
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.text.translations import Translations
+from ops.web.live.log_follower import LogFollower
+from ops.web.server import translations_for
+from ops.web.views.booking_advice import describe_room_problems
+from ops.web.views.date_fields import describe_breaks
+from ops.web.views.links import MEETING_PATH, day_url, meeting_url, url_with_query
+from ops.web.views.request_meetings import meeting_rows
+from ops.web.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, DENIED
+from projections.rooms.queries.request_schedules import Schedule, room_ids_of, schedule_of
+
+
+def booking_page_context(request: Request, follower: LogFollower, booking: Booking) -> dict[str, Any]:
+    """Return the values of the template booking_page.html."""
+    translate, room_ids = translations_for(request), room_ids_of(booking, today())
+    selected = selected_meeting(request, follower, booking)
+    named_meeting = selected if request.url.path == MEETING_PATH else None
+    schedule = schedule_of(follower.history, booking.number, today=today())
+    problems = list(describe_room_problems(booking, schedule, booking.term.catalog, translate))
+    if booking.is_pending_request:
+        problems += describe_breaks(schedule.when.occurrences(), booking.calendar, translate)
+    return {
+        "booking": booking,
+        "room_ids": room_ids,
+        "requirements": booking.requirements,
+        "headline": _request_headline(booking, room_ids, schedule, named_meeting, translate),
+        "meets": meetings_in_words(schedule.when, translate),
+        "lacks_room": booking.reported_state == CONFIRMED and schedule.unplaced is not None,
+        "problems": problems,
+        "selected": selected,
+        **(_meeting_context(selected, "sesiones" in request.query_params, translate) if selected else {}),
+    }
+
+
+def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
+    """Return the template values for the selected meeting and the list of meetings."""
+    booking, editor, day = selected.booking, selected.editor, selected.day
+    moved, cancelled = editor.moved_meetings, editor.cancelled_meetings
+    moved_to = next((actual for actual, original in moved.items() if selected.matches(original)), None)
+    former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, cancelled), None)
+    shown_meeting, is_open = (
+        selected.meeting or former_meeting,
+        booking.reported_state == CONFIRMED or booking.is_restorable,
+    )
+    week = {"periodo": booking.term.name, "fecha": str(day), "aula": selected.room_id}
+    return {
+        "meeting_text": prevent_line_breaks(meeting_in_words(shown_meeting, translate)) if shown_meeting else "",
+        "date": date_in_words(day, translate, weekday=True),
+        "former_meeting": former_meeting,
+        "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(booking.number, *moved_to[:2])),
+        "may_restore": is_open and bool(editor.base_command.actor),
+        "people": editor.booking.requirements.seats_on(day),
+        "is_past": shown_meeting is not None and has_ended(shown_meeting),
+        "has_later": bool(editor.meetings) and editor.meetings[-1] != selected.meeting,
+        "meetings": meeting_rows(selected, translate, shows_all=shows_all) if booking.hours else [],
+        "meeting_count": len(editor.meetings),
+        "listed_count": len(editor.meetings) + len(cancelled),
+        "day_url": day_url(booking.term.name, day),
+        "week_url": url_with_query("/aulas/semana", week),
+    }
+
+
+def _request_headline(
+    booking: Booking,
+    room_ids: Sequence[str],
+    schedule: Schedule,
+    selected: SelectedMeeting | None,
+    translate: Translations,
+) -> str:
+    values = {"program": booking.full_name, "count": len(room_ids)}
+    if selected is not None and selected.rooms and booking.reported_state == CONFIRMED:
+        selected_ids = [room.id for room in selected.rooms]
+        rooms = named_rooms(selected_ids, translate)
+        return translate(
+            "request.named_headlines.confirmed", rooms=rooms or abbreviate_room_ids(selected_ids), **values
+        )
+    if booking.requirements.is_cancelled:
+        return translate("meeting.cancelled_headline", **values)
+    lost_its_rooms = booking.reported_state == CONFIRMED and schedule.unplaced is not None and not room_ids
+    asked = booking.parameters
+    if lost_its_rooms or (booking.state == DENIED and asked.classrooms + asked.labs == 1):
+        return translate("placements.headline_no_room", **values)
+    rooms = named_rooms(room_ids, translate)
+    if rooms and booking.reported_state in translate.table("request.named_headlines"):
+        return translate(f"request.named_headlines.{booking.reported_state}", rooms=rooms, **values)
+    if booking.reported_state == CONFIRMED and schedule.is_split:
+        return translate("request.named_headlines.confirmed", rooms=abbreviate_room_ids(room_ids), **values)
+    return translate(f"request.headlines.{booking.reported_state}", **values)

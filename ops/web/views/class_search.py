@@ -1,0 +1,189 @@
+"""Find the classes that match a text, each with its next meetings."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from datetime import date, timedelta
+from typing import Final, NamedTuple
+
+from ops.text.dates import date_in_words, meetings_in_words
+from ops.text.meeting_times import time_range_in_words
+from ops.text.room_ranges import abbreviate_room_ids
+from ops.web.views.links import request_url, url_with_query
+from ops.web.views.schedule_blocks import Audience
+from ops.web.views.schedule_context import ScheduleContext
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.name_matching import name_sort_key, search_key
+from projections.rooms.domain.periods import Times
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RELEASED, RequestHistory
+from projections.rooms.queries.dated_schedule import MOVED
+from projections.rooms.queries.pending_decisions import open_denials
+
+CLASSES_MAX: Final = 30
+MEETING_DAYS_MAX: Final = 3
+
+
+class MeetingLine(NamedTuple):
+    """When and where a class meets. `is_problem` marks a meeting that is cancelled, elsewhere or without a room."""
+
+    when: str
+    place: str
+    is_problem: bool = False
+
+
+class FoundClass(NamedTuple):
+    """A booking or a section without a room. `url` is empty if the audience has no page for it."""
+
+    name: str
+    title: str
+    url: str
+    lines: Sequence[MeetingLine]
+    day: date | None = None
+
+
+def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -> tuple[list[FoundClass], int]:
+    """Return the best matches, those that meet soonest first, and the number of further ones."""
+    wanted, audience = search_key(text), context.builder.audience
+    bookings = []
+    for term in _searched_terms(history, context):
+        matches = history.search(
+            lambda booking: any(wanted in search_key(name) for name in _searched_texts(booking, audience)),
+            term,
+            (CONFIRMED, CLOSED, HELD, DENIED, RELEASED),
+        )
+        bookings += _visible_bookings(history, term, list(matches), audience)
+    bookings.sort(key=lambda booking: (not search_key(booking.name).startswith(wanted), name_sort_key(booking.name)))
+    classes = []
+    for booking in bookings[:CLASSES_MAX]:
+        found = _describe_class(context, booking)
+        # A booking whose meetings were all cancelled matters only while people may still go to one.
+        if not booking.is_restorable or (found.day is not None and found.day >= context.today):
+            classes.append(found)
+    classes.sort(key=lambda found: (search_key(found.name) != wanted, _days_until(found, context.today)))
+    return classes, max(len(bookings) - CLASSES_MAX, 0)
+
+
+def _days_until(found: FoundClass, today: date) -> float:
+    """Rank a class by its next meeting. One without a date comes first, and one that is over last."""
+    if found.day is None:
+        return 0
+    return (found.day - today).days if found.day >= today else float("inf")
+
+
+def _searched_terms(history: RequestHistory, context: ScheduleContext) -> list[str]:
+    """Return the page's term, and the other open ones that are running or have yet to begin."""
+    terms = [context.schedule.term]
+    for name, term in history.terms.items():
+        calendar, rules = term.calendar_at(history.seq), history.rules(name)
+        is_hidden = context.builder.audience.is_public and rules is not None and rules.is_being_prepared
+        is_current = term.closed_seq is None and calendar is not None and calendar.last >= context.today
+        if is_current and not is_hidden and name not in terms and context.schedule.calendar is not None:
+            terms.append(name)
+    return terms
+
+
+def _searched_texts(booking: Booking, audience: Audience) -> Iterator[str]:
+    requirements = booking.requirements
+    yield from (booking.name, requirements.title)
+    if not booking.owner:  # the program of requesters' bookings is no name
+        yield from (*booking.registered_names, *requirements.further_names)
+    if not audience.is_public:
+        yield from (text for _, text in audience.reader.details_of(booking))
+
+
+def _visible_bookings(history: RequestHistory, term: str, bookings: list[Booking], audience: Audience) -> list[Booking]:
+    """Drop the denials that need no room any more, and the proposals and denials that the audience may not see."""
+    has_denials = any(booking.state == DENIED for booking in bookings)
+    open_rows = set(open_denials(history, term)) if has_denials else set()
+    visible = []
+    for booking in bookings:
+        if booking.state == DENIED:
+            # An imported list announces its courses, whereas any other denied request may never take place.
+            is_visible = booking.row in open_rows and (booking.origin is not None or not audience.is_public)
+        elif booking.state == RELEASED:
+            is_visible = False
+        else:
+            is_visible = booking.state != HELD or not audience.is_public or _is_own(booking, audience)
+        if is_visible:
+            visible.append(booking)
+    return visible
+
+
+def _is_own(booking: Booking, audience: Audience) -> bool:
+    return bool(audience.owner) and booking.owner == audience.owner
+
+
+def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
+    translate, times = context.builder.translate, booking.dated_times(Times.of(booking.hours))
+    has_dates = booking.state != DENIED and booking.calendar is not None and bool(booking.hours)
+    lines_by_day = _next_meetings(context, booking) if has_dates else {}
+    day = min(lines_by_day, default=None)
+    lines = [line for day_lines in lines_by_day.values() for line in day_lines]
+    if not lines:
+        rooms = [booking.term.catalog.ids[placement.room] for placement in booking.placements]
+        place = abbreviate_room_ids(list(dict.fromkeys(rooms))) or translate("search.no_room")
+        lines = [MeetingLine(meetings_in_words(times, translate) or translate("week.all_day"), place, not rooms)]
+    title = "" if booking.requirements.title == booking.name else booking.requirements.title
+    if booking.term.name != context.schedule.term:
+        title = " · ".join(filter(None, (title, booking.term.name)))
+    return FoundClass(booking.full_name, title, _class_url(context, booking, day), lines, day)
+
+
+def _next_meetings(context: ScheduleContext, booking: Booking) -> dict[date, list[MeetingLine]]:
+    """Describe a booking's next few days from today on, or else its last day.
+
+    If their meetings were all cancelled or moved, add the next day on which one takes place.
+    """
+    # Only the hours of earlier versions have the meetings that were cancelled or moved.
+    all_hours = {booking.at(seq).hours for seq in (booking.number, *booking.revision_seqs)}
+    days = sorted({day for hours in all_hours for day in _meeting_days(booking, hours)})
+    current_days = _meeting_days(booking, booking.hours)
+    next_day = min((day for day in current_days if day >= context.today), default=None)
+    lines_by_day: dict[date, list[MeetingLine]] = {}
+    for day in days:
+        is_wanted = day == next_day or (day >= context.today and len(lines_by_day) < MEETING_DAYS_MAX)
+        if is_wanted and (lines := list(_describe_day(context, booking, day))):
+            lines_by_day[day] = lines
+    if not lines_by_day and days:
+        last_day = max(current_days or days)
+        return {last_day: list(_describe_day(context, booking, last_day))}
+    return lines_by_day
+
+
+def _meeting_days(booking: Booking, hours: Hours) -> set[date]:
+    return {meeting.day for meeting in DatedTimes(Times.of(hours), hours, booking.calendar).occurrences()}
+
+
+def _describe_day(context: ScheduleContext, booking: Booking, day: date) -> Iterator[MeetingLine]:
+    builder, translate = context.builder, context.builder.translate
+    relative_days = {context.today: "search.today", context.today + timedelta(1): "search.tomorrow"}
+    day_text = translate(relative_days[day]) if day in relative_days else date_in_words(day, translate, weekday=True)
+    meetings_by_time = defaultdict(list)
+    for meeting in context.schedule.meetings_of_requests([booking.number], day):
+        meetings_by_time[meeting.start, meeting.end].append(meeting)
+    for times, meetings in meetings_by_time.items():
+        when = f"{day_text}, {time_range_in_words(*times)}"
+        current = [meeting for meeting in meetings if meeting.change is None]
+        rooms = abbreviate_room_ids([meeting.room.id for meeting in current if meeting.room])
+        if not current:
+            yield MeetingLine(when, builder.build_meeting_block(meetings[0]).note, is_problem=True)
+        elif not rooms:
+            yield MeetingLine(when, translate("search.no_room"), is_problem=True)
+        elif booking.state == HELD:
+            yield MeetingLine(when, translate("search.held", rooms=rooms))
+        else:
+            is_moved = any(meeting.change and meeting.change.kind == MOVED for meeting in meetings)
+            yield MeetingLine(when, translate("search.moved", rooms=rooms) if is_moved else rooms)
+
+
+def _class_url(context: ScheduleContext, booking: Booking, day: date | None) -> str:
+    audience = context.builder.audience
+    if not audience.is_public or _is_own(booking, audience):
+        return request_url(booking.number)
+    if booking.owner or booking.state == DENIED:
+        return ""
+    subject = {"programa" if booking.name == booking.program else "grupo": booking.name}
+    return url_with_query(audience.week_path, {"periodo": booking.term.name, **subject, "fecha": str(day or "")})

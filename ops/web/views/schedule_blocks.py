@@ -1,0 +1,372 @@
+"""Turn meetings, closures and free time into the blocks that the day grid and the dated week draw.
+
+Templates get only blocks, so the `Audience` decides here what a page can reveal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from functools import lru_cache
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from ops.text.dates import date_in_words
+from ops.text.meeting_times import time_range_in_words, weeks_in_words
+from ops.text.reasons import translated_reason
+from ops.text.translations import Translations
+from ops.web.views.booking_limits import BookingLimits
+from ops.web.views.links import booking_url, meeting_url, request_url, url_with_query
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.name_matching import search_key
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.domain.term_rules import FACULTY_ROLE
+from projections.rooms.queries.dated_schedule import (
+    CANCELLED,
+    MOVED,
+    DatedSchedule,
+    MeetingChange,
+    RoomDay,
+    ScheduledClosure,
+    ScheduledMeeting,
+)
+from projections.rooms.queries.timetable import DAY_MINUTES
+from projections.rooms.queries.visibility import Reader
+
+BOOKING_MINUTES: Final = 60
+"""The duration that a free slot proposes."""
+
+SLOT_MINUTES_MIN: Final = 30
+"""Shorter free times, such as the breaks between classes, get no link."""
+
+SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔"}
+"""The marks that distinguish kinds of blocks without relying on color."""
+
+_search_key: Final = lru_cache(maxsize=4_096)(search_key)  # faculties and titles repeat
+
+
+class Audience(NamedTuple):
+    """Who views a schedule, where its links lead, and the template that its pages extend.
+
+    A public audience sees names, titles, times and rooms. It gets no other detail, no enrollment, faculty, reason or
+    pending proposal, and no link except to the day and week views. A requester is a public audience with an
+    `owner`, who also sees their own requests, and the times of other people's.
+    """
+
+    day_path: str
+    week_path: str
+    reader: Reader
+    layout: str = "base.html"
+    may_book: bool = False
+    static_path: str = "/static"
+    role: str = FACULTY_ROLE
+
+    @property
+    def is_public(self) -> bool:
+        return not self.reader.is_staff
+
+    @property
+    def owner(self) -> str:
+        return self.reader.account if self.is_public else ""
+
+    def owns(self, meeting: ScheduledMeeting) -> bool:
+        return bool(self.owner) and meeting.owner == self.owner
+
+
+class Block(NamedTuple):
+    """A range of time in a schedule, in minutes since midnight.
+
+    kind        `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free`, `wanted` or
+                `unavailable` (under the term's rules)
+    note        what a viewer must not miss: a problem, or where the meeting went
+    short_note  a shorter note, for narrow blocks
+    details     further lines, as far as they fit
+    lane        the block's column among `lanes` overlapping ones
+    """
+
+    kind: str
+    start: int
+    end: int
+    times: str
+    label: str = ""
+    url: str = ""
+    note: str = ""
+    short_note: str = ""
+    details: Sequence[str] = ()
+    lane: int = 0
+    lanes: int = 1
+    is_match: bool = False
+
+    @property
+    def css_classes(self) -> str:
+        """The CSS classes that style and place the block."""
+        position = position_css_classes(self.start, self.end)
+        if self.kind == "free":
+            return f"slot gap {position}" if self.label else f"slot {position}"
+        if self.kind == "unavailable":
+            return f"unavailable-time {position}"
+        lane = f" lane-{self.lane} lanes-{self.lanes}" if self.lanes > 1 else ""
+        return f"entry is-{self.kind} {position}{lane}{' is-match' if self.is_match else ''}"
+
+    @property
+    def summary_text(self) -> str:
+        return ", ".join(filter(None, (self.label, self.times, self.note, *self.details)))
+
+
+def position_css_classes(start: int, end: int) -> str:
+    """Return the CSS classes for a range of minutes. The content security policy forbids inline styles."""
+    return f"sh{start // 60} sm{start % 60} eh{end // 60} em{end % 60}"
+
+
+@dataclass(frozen=True, slots=True)
+class BlockBuilder:
+    """Build the blocks of one page.
+
+    `attendee_count` and `features` are passed on to the booking form. Meetings that contain the text `search_text` are
+    marked.
+    """
+
+    schedule: DatedSchedule
+    audience: Audience
+    translate: Translations
+    now: datetime
+    is_open: bool
+    limits: BookingLimits
+    attendee_count: int = 0
+    features: str = ""
+    search_text: str = ""
+
+    def visible_meetings(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
+        return [meeting for meeting in meetings if not self._is_hidden(meeting)]
+
+    def _is_hidden(self, meeting: ScheduledMeeting) -> bool:
+        return meeting.is_held and self.audience.is_public and not self.audience.owns(meeting)
+
+    def matches_search(self, meeting: ScheduledMeeting) -> bool:
+        """Return whether the searched text occurs in what the audience may know about a meeting."""
+        requirements = meeting.requirements
+        texts = [meeting.name, *requirements.also, requirements.title]
+        if not self.audience.is_public:
+            details = self.audience.reader.details_of(self.schedule.booking_of(meeting))
+            texts += [meeting.faculty, *(text for _, text in details)]
+        return _search_key(self.search_text) in " ".join(map(_search_key, texts))
+
+    def build_room_day_blocks(
+        self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
+    ) -> list[Block]:
+        """Return a room's day in order of time. `wanted` is a free interval that gets a slot of its own."""
+        meetings = self.visible_meetings(room_day.meetings)
+        blocks = [
+            self.build_meeting_block(meeting, room, _conflicting_meeting_names(meeting, meetings))
+            for meeting in meetings
+        ]
+        blocks += [self._closure_block(closure, room) for closure in room_day.closures]
+        if self.audience.owner:
+            blocks += map(self._unnamed_request_block, filter(self._is_hidden, room_day.meetings))
+        unbookable_times = sorted(self.limits.unbookable_times(room, day))
+        busy_times = sorted([*room_day.busy_times(), *unbookable_times])
+        if wanted is not None and self.can_book(day) and is_free_during(busy_times, *wanted):
+            label = self.translate("schedule.ask" if self.audience.owner else "schedule.book")
+            blocks.append(
+                Block("wanted", *wanted, time_range_in_words(*wanted), label, self.booking_form_url(room, day, *wanted))
+            )
+            busy_times = sorted([*busy_times, wanted])
+        if self.can_book(day):
+            for start, end in _free_intervals(busy_times, hours):
+                blocks += self._free_slot_blocks(room, day, start, end)
+            bookable_times = list(_free_intervals(unbookable_times, hours))
+            for start, end in _free_intervals(bookable_times, hours):
+                blocks.append(Block("unavailable", start, end, time_range_in_words(start, end)))
+        return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
+
+    def build_course_day_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
+        """Return one day of a course or instructor. A meeting that only changed rooms appears once, at its new room."""
+        current, former_rooms = [], {}
+        for meeting in self.visible_meetings(meetings):
+            when = Occurrence(meeting.day, meeting.start, meeting.end)
+            if meeting.change is not None and meeting.change.to == when and meeting.room is not None:
+                former_rooms.update({(meeting.request, when, room): meeting.room.id for room in meeting.change.rooms})
+            else:
+                current.append((meeting, when))
+        blocks = []
+        for meeting, when in current:
+            block, room = self.build_meeting_block(meeting), meeting.room.id if meeting.room else ""
+            former_room = former_rooms.get((meeting.request, when, room))
+            if former_room and not block.note:
+                note = self.translate("placements.moved", to=room, room=former_room)
+                block = block._replace(note=note, details=[detail for detail in block.details if detail != room])
+            blocks.append(block)
+        return blocks
+
+    def build_meeting_block(
+        self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()
+    ) -> Block:
+        """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""
+        requirements, translate = meeting.requirements, self.translate
+        label, title = meeting.name, "" if requirements.title == meeting.program else requirements.title
+        if meeting.is_single_date and title:
+            label, title = title, label
+        details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title, *requirements.also]
+        if self.schedule.calendar is None and (weeks := requirements.weeks):
+            details.insert(0, translate("week.some", count=weeks.bit_count(), weeks=weeks_in_words(weeks)))
+        if not self.audience.is_public:
+            details.append(dict(requirements.details).get("instructor", ""))
+            if seats := requirements.seats_on(meeting.day):
+                details.append(translate("schedule.people", count=seats))
+        kind, note = self._block_kind_and_note(meeting, rivals)
+        return Block(
+            kind=kind,
+            start=meeting.start,
+            end=meeting.end,
+            times=self._format_time_range(meeting.start, meeting.end),
+            label=label,
+            url=self._meeting_url(meeting),
+            note=note,
+            short_note=self._describe_destination(meeting),
+            details=[detail for detail in details if detail],
+            is_match=bool(self.search_text) and self.matches_search(meeting),
+        )
+
+    def can_book(self, day: date) -> bool:
+        is_past = self.schedule.calendar is not None and day < self.now.date()
+        may_book = self.audience.may_book and self.limits.is_term_open
+        return self.is_open and may_book and self.schedule.covers(day) and not is_past
+
+    def booking_form_url(self, room: Room, day: date, start: int, end: int) -> str:
+        term = self.schedule.term
+        return booking_url(
+            term=term, room=room.id, day=day, start=start, end=end, people=self.attendee_count, features=self.features
+        )
+
+    def _block_kind_and_note(self, meeting: ScheduledMeeting, rivals: Sequence[str]) -> tuple[str, str]:
+        """Return the kind and the note of a meeting's block."""
+        translate = self.translate
+        if meeting.change is not None:
+            return "changed", self._change_in_words(meeting, meeting.change)
+        if meeting.room is None:
+            return "problem", translate("schedule.no_room")
+        if meeting.is_held:
+            return "held", translate("schedule.requested" if meeting.owner else "schedule.held")
+        if not self.audience.is_public and self.schedule.calendar is not None and rivals:
+            return "problem", translate("schedule.conflict", names=", ".join(rivals))
+        if not self.audience.is_public and meeting.is_over_capacity:
+            people = meeting.requirements.seats_on(meeting.day)
+            return "problem", translate("schedule.over_capacity", people=people, seats=meeting.room.seats)
+        return "single" if meeting.is_single_date else "weekly", ""
+
+    def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
+        translate, rooms = self.translate, ", ".join(change.rooms)
+        if change.kind == MOVED:
+            if rooms:
+                return translate("schedule.moved", place=rooms)
+            return f"{SYMBOLS['problem']} {translate('schedule.no_room')}"
+        if change.to is None:
+            return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
+        parts = [] if change.to.day == meeting.day else [date_in_words(change.to.day, translate)]
+        parts.append(time_range_in_words(change.to.start, change.to.end))
+        if rooms and meeting.room is not None and rooms != meeting.room.id:
+            parts.append(rooms)
+        return translate("schedule.moved_in_time", when=", ".join(parts))
+
+    def _describe_destination(self, meeting: ScheduledMeeting) -> str:
+        """Say in a few characters where a meeting went: its new room, time, or date and time."""
+        change = meeting.change
+        if change is None or change.to is None:
+            return ""
+        if change.kind == MOVED:
+            return ", ".join(change.rooms)
+        day, start, _ = change.to
+        time = f"{start // 60}:{start % 60:02}"
+        if day == meeting.day:
+            return time
+        return f"{self.translate.table('short_days')[DAYS[day.weekday()]]} {day.day}, {time}"
+
+    def _meeting_url(self, meeting: ScheduledMeeting) -> str:
+        if self.audience.owner in meeting.requirements.instructors:
+            return meeting_url(meeting.request, meeting.day, meeting.start)
+        if self.audience.is_public and meeting.owner:  # it belongs to no course that has a week of its own
+            return request_url(meeting.request) if self.audience.owns(meeting) else ""
+        if self.audience.is_public:
+            return url_with_query(self.audience.week_path, {"programa": meeting.program, "fecha": str(meeting.day)})
+        room, change = meeting.room.id if meeting.room else "", meeting.change
+        if change is not None and change.to is not None:
+            return meeting_url(meeting.request, change.to.day, change.to.start, next(iter(change.rooms), ""))
+        if meeting.is_held or self.schedule.calendar is None:
+            return url_with_query(f"/solicitudes/{meeting.request}", {"aula": room})
+        return meeting_url(meeting.request, meeting.day, meeting.start, room)
+
+    def _unnamed_request_block(self, meeting: ScheduledMeeting) -> Block:
+        times = self._format_time_range(meeting.start, meeting.end)
+        return Block("held", meeting.start, meeting.end, times, self.translate("schedule.requested"))
+
+    def _closure_block(self, part: ScheduledClosure, room: Room) -> Block:
+        closure, url = part.closure, ""
+        details = [] if closure.room == room.id else [closure.room]
+        if not self.audience.is_public:
+            details.append(translated_reason(closure.reason, self.translate))
+            url = url_with_query("/aulas", {"periodo": self.schedule.term, "aula": closure.room})
+        times = self._format_time_range(part.start, part.end)
+        return Block("closed", part.start, part.end, times, self.translate("placements.closed"), url, details=details)
+
+    def _free_slot_blocks(self, room: Room, day: date, start: int, end: int) -> Iterator[Block]:
+        """Divide a free time at the full hours. The first slot's label describes all of it, for the list layout."""
+        cuts = [start, *range(start // 60 * 60 + 60, end, 60), end]
+        slots = [slot for slot in pairwise(cuts) if slot[1] - slot[0] >= SLOT_MINUTES_MIN] or [(start, end)]
+        if self.schedule.calendar is not None and day == self.now.date():
+            slots = [slot for slot in slots if slot[1] > 60 * self.now.hour + self.now.minute]
+        for number, (first, last) in enumerate(slots):
+            until, label = min(first + BOOKING_MINUTES, end), ""
+            if number == 0:
+                # Today, a free time that began in an earlier hour is described from the current one.
+                since = start if first - start < SLOT_MINUTES_MIN else first
+                label = self.translate("schedule.free", times=time_range_in_words(since, end))
+            url = self.booking_form_url(room, day, first, until)
+            yield Block("free", first, last, time_range_in_words(first, until), label, url)
+
+    def _format_time_range(self, start: int, end: int) -> str:
+        return self.translate("schedule.all_day") if end - start == DAY_MINUTES else time_range_in_words(start, end)
+
+
+def displayed_hour_range(first: int, last: int, times: Iterable[tuple[int, int]]) -> range:
+    """Return the whole hours that cover the minutes from `first` to `last`, and all `times` except whole days."""
+    for start, end in times:
+        if end - start < DAY_MINUTES:
+            first, last = min(first, start), max(last, end)
+    return range(first // 60, -(-last // 60))
+
+
+def current_time_css_classes(now: datetime, day: date, hours: range) -> str:
+    """Return the CSS classes that place the line for the current time, or "" if the schedule does not include it."""
+    minutes = 60 * now.hour + now.minute // SLOT_MINUTES * SLOT_MINUTES
+    return position_css_classes(minutes, minutes) if day == now.date() and now.hour in hours else ""
+
+
+def is_free_during(busy_times: Iterable[tuple[int, int]], first: int, last: int) -> bool:
+    return not any(start < last and first < end for start, end in busy_times)
+
+
+def _free_intervals(busy_times: Sequence[tuple[int, int]], hours: range) -> Iterator[tuple[int, int]]:
+    minute, last = 60 * hours.start, 60 * hours.stop
+    for start, end in (*busy_times, (last, last)):
+        if min(start, last) - minute >= SLOT_MINUTES_MIN:
+            yield minute, min(start, last)
+        minute = max(minute, end)
+
+
+def _conflicting_meeting_names(meeting: ScheduledMeeting, meetings: Sequence[ScheduledMeeting]) -> list[str]:
+    """Return the names of the other meetings that have the same room at the same time."""
+    return [
+        other.name
+        for other in meetings
+        if other.start < meeting.end
+        and meeting.start < other.end
+        and other.request != meeting.request
+        and other.change is None
+        and _single_room_ids(other) & _single_room_ids(meeting)
+    ]
+
+
+def _single_room_ids(meeting: ScheduledMeeting) -> set[str]:
+    return set(meeting.room.parts or (meeting.room.id,)) if meeting.room else set()

@@ -1,0 +1,203 @@
+"""A remote client names each failure, repeats what may succeed, and keeps its token to itself."""
+
+import socket
+import ssl
+import threading
+import traceback
+from contextlib import ExitStack
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+from cryptography.hazmat.primitives.serialization import Encoding
+
+import aulario
+from aulario._library.addresses import Addresses
+from ops.services.imports import section_import
+from ops.services.imports.errors import ImportRefused
+from ops.web.api.writing import section_import_endpoint
+from tests.api.writing import EVERY_PRINCIPAL
+from tests.api.writing import writer as writer
+from tests.certificates import AUTHORITY, write_certificate
+
+
+class Relay(BaseHTTPRequestHandler):
+    """A proxy in front of the API. `server.faults` has what happens to the next calls, instead of a response."""
+
+    def do_PUT(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.paths.append(self.path)
+        fault = self.server.faults.pop(0) if self.server.faults else None
+        headers = {} if fault == "forget token" else {"Authorization": self.headers["Authorization"]}
+        if isinstance(fault, int):
+            status, content = fault, self.headers["Authorization"].encode()
+            headers = {"Location": f"{self.server.url}/sign-in?{content.decode()}"}
+        else:
+            status, headers, content = self.server.api.send("PUT", self.path, body, headers=headers)
+        if fault != "lose response":
+            self.send_response(status)
+            for name, value in headers.items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(content)
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def start_relay(api):
+    def start(*faults, tls=None):
+        server = resources.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Relay))
+        server.api, server.faults, server.paths = api, list(faults), []
+        server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        resources.callback(server.shutdown)
+        return server
+
+    with ExitStack() as resources:
+        yield start
+
+
+@pytest.fixture(scope="module")
+def token(api):
+    return api.token(*EVERY_PRINCIPAL)
+
+
+@pytest.fixture
+def closed_url():
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
+
+
+def assert_fails(error_type, message, url, token, **options):
+    with pytest.raises(error_type, match=message) as raised:
+        aulario.connect(url, token=token, **options)
+    assert token.strip() not in "".join(traceback.format_exception(raised.value)) + repr(raised.value)
+
+
+def test_wrong_token_or_address_is_named(api, token, start_relay, closed_url):
+    assert_fails(aulario.Unavailable, "the token is wrong", api.url, "not-a-secret")
+    assert_fails(aulario.InvalidArgument, "^token: ", api.url, f"{token}\nsecond line")
+    assert_fails(aulario.Unavailable, "could not connect.*refused", closed_url, token)
+    assert_fails(aulario.Unavailable, "not Aulario's API", f"{api.url}/aulas", token)
+    assert_fails(aulario.InvalidArgument, "^path: .*https://", api.url.removeprefix("http://"), token)
+    assert_fails(aulario.InvalidArgument, "^path: .*query", f"{api.url}?token={token}", token)
+    for status in (200, 404, 501):
+        assert_fails(aulario.Unavailable, rf"not Aulario's API \(HTTP {status}", start_relay(status).url, token)
+    with aulario.connect([closed_url, f"{api.url}/api/"], token=f"{token}\n") as client:
+        assert token not in repr(client) + repr(vars(client))
+
+
+def test_token_follows_no_redirect_and_takes_no_unasked_route(api, token, start_relay, monkeypatch):
+    relay = start_relay(307)
+    assert_fails(aulario.Unavailable, "redirects to .*/sign-in", relay.url, token)
+    assert relay.paths == ["/api/client/open"]
+
+    proxy = start_relay(403)
+    for name in ("http_proxy", "HTTP_PROXY", "ALL_PROXY"):
+        monkeypatch.setenv(name, proxy.url)
+    for name in ("no_proxy", "NO_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    aulario.connect(api.url, token=token).close()
+    assert_fails(aulario.InvalidArgument, "allow_http", api.url, token, proxy=proxy.url)
+    assert_fails(aulario.InvalidArgument, "allow_http", "http://rooms.invalid", token, proxy=proxy.url)
+    assert proxy.paths == []
+    assert_fails(aulario.Unavailable, "HTTP 403", "http://rooms.invalid", token, proxy=proxy.url, allow_http=True)
+    assert proxy.paths == ["http://rooms.invalid/api/client/open"]
+
+
+def test_plain_http_to_another_machine_is_refused_before_connecting(token):
+    with pytest.raises(aulario.InvalidArgument, match="allow_http"):
+        Addresses(["https://a.invalid", "http://b.invalid"], token, None, None, allow_http=False)
+
+
+def test_certificate_must_be_trusted(token, start_relay, tmp_path):
+    write_certificate(tmp_path, "127.0.0.1")
+    (tmp_path / "ca.pem").write_bytes(AUTHORITY.public_bytes(Encoding.PEM))
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "rooms.pem", tmp_path / "rooms.key")
+    relay = start_relay(tls=tls)
+    assert_fails(aulario.Unavailable, "certificate is not trusted.* ca$", relay.url, token)
+    assert_fails(aulario.InvalidArgument, "^ca: .*No such file", relay.url, token, ca=tmp_path / "missing")
+    assert relay.paths == []
+    aulario.connect(relay.url, token=token, ca=tmp_path / "ca.pem").close()
+
+
+@pytest.mark.usefixtures("writer")
+def test_call_is_repeated_with_its_id_and_takes_effect_once(token, start_relay, term):
+    first, second = start_relay(None, "lose response", 502), start_relay(503, "lose response")
+    with aulario.connect([first.url, second.url], token=token) as client:
+        result = client.book("Art", faculty=1, term=term, when="Mo 8-10")
+        assert (first.faults, second.faults) == ([], [])
+        assert [booking.id for booking in client.bookings(term=term)] == [result.id]
+
+
+@pytest.mark.usefixtures("writer")
+def test_outcome_is_unknown_only_if_an_attempt_may_have_arrived(token, start_relay, term):
+    relay = start_relay(None, "forget token", "lose response", "forget token")
+    with aulario.connect(relay.url, token=token) as client:
+        with pytest.raises(aulario.Unavailable, match="the token is wrong"):
+            client.book("Art", faculty=1, term=term, when="Mo 8-10")
+        with pytest.raises(aulario.UnknownOutcome, match="the token is wrong") as unknown:
+            client.book("Art", faculty=1, term=term, when="Mo 8-10")
+        assert [booking.id for booking in client.bookings(term=term)] == [unknown.value.id]
+
+
+def test_missing_rights_are_reported_without_trying_other_addresses(api, start_relay):
+    relay = start_relay()
+    with aulario.connect([api.url, relay.url], token=api.reader) as client, pytest.raises(aulario.Refused):
+        client.book("Art", faculty=1)
+    assert relay.paths == []
+
+
+def test_calls_end_at_the_timeout(token, start_relay):
+    relay = start_relay()
+    with aulario.connect(relay.url, token=token) as client:
+        client._channels._timeout_s = 0.3  # connecting may take longer on a busy machine
+        relay.shutdown()  # it still accepts connections
+        with pytest.raises(aulario.UnknownOutcome, match="no response"):
+            client.book("Art", faculty=1)
+        relay.server_close()
+        for call in (lambda: client.book("Art", faculty=1), lambda: next(client.events(follow=True))):
+            with pytest.raises(aulario.Unavailable, match="could not connect"):
+                call()
+
+
+@pytest.mark.usefixtures("writer")
+def test_long_import_stays_with_the_interface_that_runs_it(token, start_relay, term, monkeypatch):
+    monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0)
+    first, second = start_relay(), start_relay()
+    with aulario.connect([first.url, second.url], token=token) as client:
+        result = client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
+    assert result.counts == {"ACCEPTED": 1}
+    assert len(first.paths) > 2 and second.paths == []
+
+
+@pytest.mark.usefixtures("writer")
+def test_import_that_is_refused_halfway_has_an_unknown_outcome(api, token, term, monkeypatch):
+    def refuse(_submission):
+        raise ImportRefused("a limit was reached", "LIMIT_REACHED")
+
+    monkeypatch.setattr(section_import, "_require_final_results", refuse)
+    with aulario.connect(api.url, token=token) as client, pytest.raises(aulario.UnknownOutcome, match="same rows"):
+        client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
+
+
+@pytest.mark.usefixtures("writer")
+def test_refusal_does_not_settle_an_import_whose_response_was_lost(token, start_relay, term, monkeypatch):
+    def check_once(*arguments):
+        if not relay.faults:
+            raise ImportRefused("the term is closed", "TERM_CLOSED")
+        return section_import.check_sections(*arguments)
+
+    relay, rows = start_relay(None, "lose response", None), [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}]
+    monkeypatch.setattr(section_import_endpoint, "check_sections", check_once)
+    with aulario.connect(relay.url, token=token) as client:
+        with pytest.raises(aulario.UnknownOutcome, match="the term is closed"):
+            client.import_sections(term, rows)
+        assert [booking.program for booking in client.bookings(term=term)] == ["Art"]
+        with pytest.raises(aulario.Refused, match="the term is closed"):
+            client.import_sections(term, rows)

@@ -1,0 +1,73 @@
+"""Every later release can read the files that `aulario erase` wrote in 0.6.0."""
+
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from ops.config.directory import config_in_force
+from ops.log.checkpoint_evidence import collect_checkpoint_evidence
+from ops.log.reader import open_log_readonly
+from ops.services.erasure.logs import LogStatus, confirms_checkpoints, inspect_log, read_erasure_checkpoints
+from projections.rooms.directory.events import ErasureOrdered
+from projections.rooms.domain.origin import Origin
+from projections.rooms.history.store import RequestHistory
+from tests.unit.ops.command import aulario
+
+ARCHIVE = Path(__file__).with_name("erasure-format-1.tar.xz")
+"""A cluster with two orders. `aulario erase 18` was killed after it had replaced the log of server a, but not of b."""
+
+ANA_ORDER, EVA_ORDER = 18, 20
+
+
+@pytest.fixture
+def directory(tmp_path):
+    with tarfile.open(ARCHIVE) as archive:
+        archive.extraction_filter = getattr(tarfile, "tar_filter", None)
+        archive.extractall(tmp_path)
+    return tmp_path / "cluster"
+
+
+def read_history(data):
+    with open_log_readonly(data) as log:
+        return RequestHistory.of(log.batches())
+
+
+def test_stored_record_marks_the_rewritten_log_and_signs_it(directory):
+    erased, original = directory / "server-a", directory / "server-b"
+    status = inspect_log(erased, ANA_ORDER)
+    assert status.order.is_done and status.was_erased_here
+    assert not inspect_log(erased, EVA_ORDER).was_erased_here
+    assert inspect_log(original, ANA_ORDER) == LogStatus(ErasureOrdered("ana@example.edu", ("Ana Gil",)), False)
+
+    [signed] = read_erasure_checkpoints(erased)
+    assert (signed.checkpoint.node, signed.checkpoint.seq) == ("a", EVA_ORDER)
+    assert collect_checkpoint_evidence(erased, config_in_force(directory)).is_signed_by_known_key(signed)
+    assert confirms_checkpoints(erased, [signed]) and not confirms_checkpoints(original, [signed])
+
+
+def test_stored_pseudonym_keeps_its_class_and_is_blocked(directory):
+    history = read_history(directory / "server-a")
+    [booking] = history.bookings_of_instructor("erased-18@erased.invalid")
+    assert booking.requirements.details == (("instructor", "*"),)
+    assert history.directory.person("erased-18@erased.invalid").is_blocked
+    assert history.directory.list_pending_erasures() == [EVA_ORDER]
+
+
+def test_stored_origin_has_the_digest_of_assignments_that_an_import_computes(directory):
+    [booking] = read_history(directory / "server-a").bookings_of_instructor("practice@example.edu")
+    requirements = booking.requirements
+    assert len(requirements.assignments) == 2
+    assert Origin.from_stored(requirements.origin).accounts == Origin.of(requirements).accounts
+
+
+@pytest.mark.slow
+def test_interrupted_erasure_is_finished_and_followed_by_the_next(directory):
+    """The first command has only the checkpoints in `erasing/`, and the second only those in the logs."""
+    for order_seq in (ANA_ORDER, EVA_ORDER):
+        result = aulario("erase", order_seq, "--dir", directory)
+        assert result.returncode == 0, result.stderr
+    assert not list(directory.glob("server-*/erasing"))
+    contents = b"".join(path.read_bytes() for path in directory.rglob("*") if path.is_file())
+    assert not any(text in contents for text in (b"ana@example.edu", b"Ana Gil", b"eva@example.edu"))
+    assert "logs equal" in aulario("audit", "check", "--dir", directory).stdout

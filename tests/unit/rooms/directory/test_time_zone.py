@@ -1,0 +1,87 @@
+"""The time zone in the log."""
+
+import pickle
+from datetime import date
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from nodes.config.file import load
+from nodes.rooms.configured_machine import create_machine
+from nodes.rooms.wire.directory_messages import DIR
+from nodes.rooms.wire.fields import FieldError, read
+from ops.config.time_zone import set_display_zone, set_logged_zone
+from ops.log.reader import apply_updates
+from projections.rooms.commands import SetTermDates
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised, TimeZoneChosen
+from projections.rooms.history.store import RequestHistory
+from tests.unit.rooms.driver import Driver
+from tests.unit.rooms.histories import LABELLED
+
+OPERATOR = "operator:ana"
+
+
+@pytest.fixture
+def driver(tmp_path, monkeypatch):
+    """Return a primary whose file has the zone of Bogotá, where it is 21:00 on March 9."""
+    monkeypatch.delenv("AULARIO_NOW", raising=False)
+    driver = Driver(create_machine(load(None, {}, {"time_zone": "America/Bogota"}, root=tmp_path), LABELLED))
+    driver.set_log_time("2031-03-10 02:00")
+    change(driver, FormatLevelRaised(3))
+    return driver
+
+
+def change(driver, record):
+    return driver.do(ChangeDirectory(f"change {len(driver.batches)}", record, OPERATOR))
+
+
+def test_zone_needs_level_4_and_is_logged_once(driver):
+    assert change(driver, TimeZoneChosen("Asia/Tokyo")).code == "NOT_ACTIVATED"
+    change(driver, FormatLevelRaised(4))
+    assert driver.events("TimeZoneChosen") == []
+    for _ in range(2):
+        assert change(driver, TimeZoneChosen("Asia/Tokyo")).status == "ACCEPTED"
+    assert len(driver.events("TimeZoneChosen")) == 1
+
+
+def test_logged_zone_gives_the_primary_its_date(driver):
+    change(driver, FormatLevelRaised(4))
+    change(driver, TimeZoneChosen("Asia/Tokyo"))
+    restored = pickle.loads(pickle.dumps(driver.machine)).fresh()
+    assert restored.settings.today(driver.now_us) == date(2031, 3, 9)
+    restored.restore(driver.machine.to_plain())
+    for machine in (driver.machine, restored):
+        assert machine.settings.today(driver.now_us) == date(2031, 3, 10)
+        assert str(machine.moment_at(driver.now_us)) == "2031-03-10 11:00"
+
+
+def test_past_events_keep_their_moments_on_any_machine(driver):
+    change(driver, FormatLevelRaised(4))
+    expected = {}
+    for zone, moment in ((None, "09 21:00"), ("Asia/Tokyo", "10 11:00"), ("Europe/Madrid", "10 03:00")):
+        if zone:
+            change(driver, TimeZoneChosen(zone))
+        driver.allocate(moment, 1, 0, term=moment)  # a program's request records no moment
+        expected[driver.batches[-1].last_seq] = f"2031-03-{moment}"
+        driver.do(SetTermDates(moment, moment, OPERATOR, "2031-03-03", "2031-05-30"))
+        expected[driver.batches[-1].last_seq] = f"2031-03-{moment}"
+    history = RequestHistory.of(driver.batches)
+    history.zone = ZoneInfo("Australia/Sydney")
+    assert {seq: str(history.moment(seq)) for seq in expected} == expected
+
+
+def test_history_before_the_choice_keeps_the_files_zone(driver, request):
+    """With `--at`, a command displays times in the logged zone, but stops reading before the event that logs it."""
+    driver.allocate("early", 1, 0)
+    request.addfinalizer(lambda: set_display_zone(None))
+    set_display_zone("America/Bogota")
+    set_logged_zone("Asia/Tokyo")
+    apply_updates(history := RequestHistory(), driver.batches)
+    assert str(history.moment(history.seq)) == "2031-03-09 21:00"
+
+
+@pytest.mark.parametrize("zone", ["Bogota", "America", "", "localtime", "../etc/passwd", "A\0", "A" * 5_000, 5])
+def test_primary_refuses_what_is_no_zone(zone):
+    with pytest.raises(FieldError, match="IANA"):
+        read(DIR, {"tipo": "DIR", "transaction_id": "t", "cambio": {"tipo": "zona", "zona": zone}})

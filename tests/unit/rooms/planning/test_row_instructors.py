@@ -1,0 +1,176 @@
+"""A list gives each instructor the meetings of their own rows. The term runs from 31 August to 11 December."""
+
+from __future__ import annotations
+
+from datetime import date, datetime
+
+import pytest
+
+from projections.rooms.audit.checker import check_rooms
+from projections.rooms.commands import Amendment, CorrectPlacements
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.queries.notices import find_notices
+from tests.unit.rooms.personal_meetings import personal_meetings
+from tests.unit.rooms.planning.campus import TERM
+from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
+
+ANA, BO, CY = "ana@example.edu", "bo@example.edu", "cy@example.edu"
+HEADER, TODAY = "Course,Section,Students,Hours,accounts\n", "2026-09-21"
+SHARED = f"Physics,1,20,Mo 8-10,{ANA}\nPhysics,1,20,Th 8-10,{BO}\n"
+
+
+def open_registrar(level=4):
+    registrar = Registrar(has_dates=True, is_activated=True)
+    raise_level(registrar, level)
+    return registrar
+
+
+def raise_level(registrar, level):
+    registrar.driver.do(ChangeDirectory(f"level {level}", FormatLevelRaised(level), OPERATOR))
+
+
+def send_in_week_four(registrar, rows, header=HEADER, **options):
+    registrar.now = datetime(2026, 9, 21, 6)  # noqa: DTZ001 - local time
+    return registrar.send(rows, header, since=TODAY, **options)
+
+
+def weeks(registrar, account):
+    """Return the weeks in which an account teaches, by weekday."""
+    by_weekday = {}
+    for meeting, _ in personal_meetings(registrar.history, account):
+        by_weekday.setdefault(f"{meeting.day:%a}", []).append((meeting.day - date(2026, 8, 24)).days // 7)
+    return by_weekday
+
+
+def span(first, last):
+    return list(range(first, last + 1))
+
+
+def accounts(registrar):
+    return [section.fit.accounts for section in registrar.sections()]
+
+
+@pytest.mark.parametrize(
+    ("columns", "first_row", "second_row", "ana", "bo"),
+    [
+        ("Hours", "Mo 8-10", "Th 8-10", {"Mon": span(1, 15)}, {"Thu": span(1, 15)}),
+        ("Hours", "Mo 8-10", "Mo 8-10", {"Mon": span(1, 15)}, {"Mon": span(1, 15)}),
+        ("Hours,Weeks", "Mo 8-10,1-7", "Mo 8-10,8-15", {"Mon": span(1, 7)}, {"Mon": span(8, 15)}),
+        (
+            "Hours,Start date,End date",
+            '"Mo Th 8-10",2026-08-31,2026-09-29',
+            '"Mo Th 8-10",2026-09-30,2026-12-11',
+            {"Mon": span(1, 5), "Thu": span(1, 4)},
+            {"Mon": span(6, 15), "Thu": span(5, 15)},
+        ),
+        ("Hours,Date", "8-10,2026-09-07", "8-10,2026-09-14", {"Mon": [2]}, {"Mon": [3]}),
+    ],
+)
+def test_each_account_gets_the_meetings_of_its_row(columns, first_row, second_row, ana, bo):
+    registrar, header = open_registrar(), f"Course,Section,Students,{columns},accounts\n"
+    rows = f"Physics,1,20,{first_row},{ANA}\nPhysics,1,20,{second_row},{BO}\n"
+    registrar.send(rows, header)
+    assert (weeks(registrar, ANA), weeks(registrar, BO)) == (ana, bo)
+    assert "merged_courses" not in [note.code for note in registrar.read(header + rows).notes]
+    seq = registrar.seq
+    send_in_week_four(registrar, rows, header)
+    assert registrar.seq == seq
+
+
+def test_booking_of_the_previous_level_is_divided_when_its_list_is_sent_again():
+    registrar = open_registrar(level=3)
+    registrar.send(SHARED, HEADER)
+    raise_level(registrar, 4)
+    assert weeks(registrar, BO) == {"Mon": span(1, 15), "Thu": span(1, 15)}
+    send_in_week_four(registrar, SHARED, replaces=None)
+    assert weeks(registrar, BO) == {"Mon": span(1, 3), "Thu": span(1, 15)}
+    assert accounts(registrar) == [(ANA, BO)]
+    assert check_rooms(registrar.driver.batches) == []
+
+
+def test_assignments_need_the_format_level_and_the_audit_checks_it():
+    registrar = open_registrar(level=3)
+    registrar.send(SHARED, HEADER)
+    amendment = Amendment(1, registrar.report.rows[0].transaction_id, accounts=(CY,), assignments=())
+    refusal = registrar.driver.do(CorrectPlacements("c", TERM, OPERATOR, "ill", amendments=(amendment,)))
+    assert refusal.code == "NOT_ACTIVATED"
+    send_in_week_four(registrar, SHARED.replace(BO, CY))
+    assert (weeks(registrar, BO), weeks(registrar, CY)) == ({}, {"Mon": span(1, 15), "Thu": span(1, 15)})
+
+    registrar.driver.machine.inventory.directory.format_level = 4
+    registrar.amend(0, accounts=(ANA,), assignments=((ANA, (), 1),))
+    assert "format level" in str(check_rooms(registrar.driver.batches))
+
+
+@pytest.mark.parametrize("needs_new_request", [False, True])
+@pytest.mark.parametrize("states_accounts", [False, True])
+def test_instructors_follow_new_hours_that_begin_within_a_week(needs_new_request, states_accounts):
+    registrar = open_registrar()
+    registrar.send(SHARED, HEADER)
+    header = "Course,Section,Students,Hours,Classrooms," + ("accounts\n" if states_accounts else "Remarks\n")
+    rooms = 1 + needs_new_request
+    cells = (ANA, BO) if states_accounts else ("", "")
+    registrar.now = datetime(2026, 9, 22, 6)  # noqa: DTZ001 - a Tuesday
+    rows = f"Physics,1,20,We 8-10,{rooms},{cells[0]}\nPhysics,1,20,Fr 8-10,{rooms},{cells[1]}\n"
+    registrar.send(rows, header, since="2026-09-22")
+    assert weeks(registrar, ANA) == {"Mon": span(1, 4), "Wed": span(4, 15)}
+    assert weeks(registrar, BO) == {"Thu": span(1, 3), "Fri": span(4, 15)}
+
+
+@pytest.mark.parametrize(("day", "is_conflict"), [("2026-09-14", False), ("2026-10-05", True)])
+def test_only_a_coming_substitute_conflicts_with_a_handover_by_list(day, is_conflict):
+    registrar = open_registrar()
+    registrar.send(SHARED, HEADER)
+    amendment = Amendment(1, registrar.report.rows[0].transaction_id, accounts=(CY,), assignments=())
+    registrar.correct("ill", amendments=(amendment,), first=day, last=day)
+    send_in_week_four(registrar, SHARED)
+    assert len(weeks(registrar, CY)["Mon"]) == 1
+    preview = send_in_week_four(registrar, SHARED.replace(BO, "di@example.edu"), replaces=None)
+    assert (preview.rows[0].conflict is not None) == is_conflict
+    assert weeks(registrar, BO) == {"Thu": span(1, 15 if is_conflict else 3)}
+
+
+@pytest.mark.parametrize(
+    ("seats", "rooms"), [(20, 1), (20, 2), (500, 1)], ids=["amended", "replaced", "without a room"]
+)
+def test_both_instructors_hear_of_a_handover_by_list(seats, rooms):
+    registrar, header = open_registrar(), "Course,Section,Students,Hours,Classrooms,accounts\n"
+    registrar.send(f"Physics,1,{seats},Mo 8-10,1,{ANA}\n", header)
+    seq = registrar.seq
+    send_in_week_four(registrar, f"Physics,1,{seats},Mo 8-10,{rooms},{BO}\n", header)
+    assert weeks(registrar, BO) == {"Mon": span(4, 15)}
+    assert weeks(registrar, ANA) == ({} if seats == 500 else {"Mon": span(1, 3)})
+    notices = find_notices(registrar.history, seq + 1, registrar.seq)
+    [lost], [gained] = notices[f"owner:{ANA}"], notices[f"owner:{BO}"]
+    assert lost.lost == gained.gained != lost.gained
+
+
+def test_cross_listed_sections_keep_the_meetings_of_their_rows():
+    registrar, header = open_registrar(), "Course,Section,Students,Hours,accounts,Cross list\n"
+    rows = (SHARED + SHARED.replace("Physics", "Optics").replace(BO, CY)).replace("\n", ",X1\n")
+    registrar.send(rows + "Art,1,20,Tu 8-10,,\n", header, cross_listed=True)
+    assert sorted(accounts(registrar)) == [(), (ANA, BO, CY)]
+    assert [list(weeks(registrar, account)) for account in (ANA, BO, CY)] == [["Mon"], ["Thu"], ["Thu"]]
+
+
+@pytest.mark.parametrize(
+    ("new_accounts", "weekdays"),
+    [
+        ((ANA, CY), {ANA: ["Mon"], BO: [], CY: ["Thu"]}),
+        ((ANA,), {ANA: ["Mon", "Thu"], BO: [], CY: []}),
+        ((ANA, BO, CY), {ANA: ["Mon"], BO: ["Thu"], CY: ["Mon", "Thu"]}),
+        ((CY,), {ANA: [], BO: [], CY: ["Mon", "Thu"]}),
+        ((), {ANA: [], BO: [], CY: []}),
+    ],
+)
+def test_edited_list_of_accounts_applies_from_today(new_accounts, weekdays):
+    registrar = open_registrar()
+    registrar.send(SHARED, HEADER)
+    amendment = Amendment(1, registrar.report.rows[0].transaction_id, accounts=new_accounts)
+    registrar.correct("edited", amendments=(amendment,), since=TODAY)
+    assert accounts(registrar) == [new_accounts]
+    for account, expected in weekdays.items():
+        assert sorted(day for day, numbers in weeks(registrar, account).items() if max(numbers) >= 4) == expected
+    assert weeks(registrar, BO)["Thu"][:3] == [1, 2, 3]
+    assert all(min(numbers) == 4 for numbers in weeks(registrar, CY).values())

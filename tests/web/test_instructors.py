@@ -1,0 +1,93 @@
+"""Instructors of some of a class's meetings, on the pages. It is Monday, 24 August 2026, at 10:00."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.web.requesters import TERM, ProxyClient, linked_requester, open_term, proxied_site
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with proxied_site(tmp_path_factory.mktemp("c")) as running:
+        open_term(running)
+        running.run("term", "dates", TERM, "2026-08-03", "2026-11-28")
+        yield running
+
+
+def import_class(site, name, room, code=0):
+    """Import a class with a lecturer for Tuesdays and another for Thursdays, and return their accounts."""
+    accounts, path = [f"{day}.{name.lower()}@example.edu" for day in ("tu", "th")], site.cluster.directory / "list.csv"
+    rows = [f"1,{name},1,{account[:2]} 8-9,{room},{account}" for account in accounts]
+    path.write_text("\n".join(["Faculty,Course,Section,Hours,Features,Accounts", *rows]))
+    site.run("import", path, "--term", TERM, "--yes", "--whole-term", "--list", name, code=code)
+    return accounts
+
+
+def test_lecturer_sees_and_cancels_only_their_own_meetings(site, check_look):
+    tuesday, thursday = (linked_requester(site, account) for account in import_class(site, "Physics", "A-1"))
+    tuesday.goto("/mi-semana")
+    thursday.goto("/mi-semana")
+    assert thursday.texts("#week h3") == ["Thursday, August 27"]
+    own_meetings = "Thu 8:00–9:00, August 6 to November 26"
+    assert thursday.text("#bookings li p") == own_meetings
+    check_look(thursday, "instructor-week")
+    for page, day in ((tuesday, "Tuesday"), (thursday, "Thursday")):
+        page.click(page.find("#bookings li a"))
+        assert page.text("#meeting").startswith(day)
+    tuesday.goto("/mi-semana")
+    tuesday.click(tuesday.find("#next"))
+    thursday.goto(tuesday.url)
+    assert thursday.text("#own-meetings") == f"Your meetings: {own_meetings}"
+    assert "You do not teach this meeting" in thursday.text("#meeting")
+    assert [len(page.texts("#cancel")) for page in (tuesday, thursday)] == [1, 0]
+    check_look(thursday, "instructor-colleague")
+    tuesday.click("Cancel this meeting")
+    thursday.goto("/mi-semana")
+    assert len(thursday.texts("#week li")) == 1
+    feed = thursday.get("/mi-semana.ics").text
+    assert (feed.count("BEGIN:VEVENT"), feed.count("CANCELLED")) == (17, 0)
+
+
+def test_coordinator_names_a_substitute_and_a_successor(site, check_look):
+    tuesday, thursday = import_class(site, "Optics", "A-2")
+    lecturer = ProxyClient(site, tuesday)
+    lecturer.click(lecturer.find("#next"))
+    coordinator = site.browse(lecturer.url.removeprefix(site.url), "faculty:1", language="en")
+    coordinator.click("Change the lecturer")
+    assert (coordinator.value("#desde"), coordinator.value("#hasta")) == ("2026-08-25", "2026-08-25")
+    assert lecturer.get(coordinator.url).status == 403
+    check_look(site.browse(coordinator.url.removeprefix(site.url), "faculty:1", language="es"), "instructor-form")
+    coordinator.fill("Lecturers' accounts", "Marta Gil")
+    coordinator.submit()
+    assert "Marta Gil" in coordinator.text("#cuentas-error")
+    coordinator.fill("Lecturers' accounts", "marta@example.edu")
+    coordinator.submit()
+    assert "change of instructors: august 25" in coordinator.text("main").lower()
+    check_look(coordinator, "instructor-preview")
+    coordinator.submit()
+
+    coordinator.click("Show the booking")
+    coordinator.click("Change the lecturer")
+    for label, text in ("Lecturers' accounts", "nora@example.edu"), ("First day", ""), ("Last day", ""):
+        coordinator.fill(label, text)
+    coordinator.fill("Only at these weekly times", "Th 8-9")
+    coordinator.submit()
+    coordinator.submit()
+    coordinator.click("Show the booking")
+    details = coordinator.text("#details")
+    assert "marta@example.edu (August 25, 8:00–9:00)" in details
+    assert f"{thursday} (Thu 8:00–9:00, August 6, August 13 and August 20)" in details
+    check_look(coordinator, "instructor-booking")
+    assert ProxyClient(site, "nora@example.edu").texts("#week h3") == ["Thursday, August 27"]
+    assert ProxyClient(site, tuesday).texts("#week h3") == []
+
+
+def test_feed_has_a_class_without_a_room_and_suggests_a_refresh_interval(site):
+    import_class(site, "Algebra", "A-3")
+    import_class(site, "Botany", "A-3", code=1)
+    lecturer = ProxyClient(site, "th.botany@example.edu")
+    lecturer.click("Add to my calendar")
+    feed = lecturer.get(lecturer.value("#enlace")).text
+    assert feed.count("BEGIN:VEVENT") == feed.count("LOCATION:Sin aula / No room") == 17
+    assert "REFRESH-INTERVAL;VALUE=DURATION:PT1H" in feed and "X-PUBLISHED-TTL:PT1H" in feed
