@@ -84,6 +84,10 @@ class Site:
         status_url = local_web_interface(self.cluster.config).http
         wait_for(lambda: fetch_status(self.url) and (fetch_status(status_url) or {}).get("ready"), "a ready web server")
 
+    def wait_for_newest_event(self) -> None:
+        """Wait until the web server has read every event. Only the public timetable, feeds and door signs may lag."""
+        assert self.browse("/registro").response.status == 200  # a signed-in page waits for the primary's position
+
     def restart_web_server(self) -> None:
         """Start the web server after it was killed. If it exits instead of answering, fail with its error."""
         process = self.cluster.start_process("web")

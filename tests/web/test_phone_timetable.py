@@ -35,6 +35,7 @@ def site(tmp_path_factory):
         site.run("term", "dates", TERM, "2026-10-05", "2026-11-13")
         site.run("import", directory / "courses.csv", "--term", TERM, "--keep-rooms", "--yes")
         site.run("term", "rules", TERM, "--open-to", "faculties", "--hours", "Tu 7-22")
+        site.wait_for_newest_event()
         yield site
 
 
