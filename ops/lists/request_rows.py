@@ -6,14 +6,16 @@ A file of sections differs in that its rows have meeting times.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
-from functools import cache, reduce
+from collections.abc import Collection, Mapping, Sequence
+from functools import cache, partial, reduce
+from itertools import permutations
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text, find_name_error
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
+from ops.lists.list_options import ANY_FACULTY
 from ops.lists.tables.cells import is_ditto_mark, parse_whole_number, split_labels
 from ops.lists.tables.columns import (
     BUILDING,
@@ -153,6 +155,10 @@ def is_course_code_title(title: str) -> bool:
     return field_for_title(title, REQUEST_COLUMNS) == CODE
 
 
+_REORDERED_COLUMNS_MAX: Final = 4
+"""Every order of a name's columns is tried, so their number must be small."""
+
+
 class ParsedRequestRow(NamedTuple):
     """The rooms that a row requests, with the requesting faculty and program."""
 
@@ -164,27 +170,49 @@ class ParsedRequestRow(NamedTuple):
 
 
 class RequestRowParser:
-    """Parse request rows one at a time. `notes` collects the diagnostics for skipped rows."""
+    """Parse request rows one at a time. `notes` collects the diagnostics for skipped rows.
 
-    def __init__(self, table: DetectedTable, faculties: Mapping[int, str], faculty_id: int | None) -> None:
+    `imported_programs` has the faculty id and name of each course that earlier lists requested in the term.
+    """
+
+    def __init__(
+        self,
+        table: DetectedTable,
+        faculties: Mapping[int, str],
+        faculty_id: int | None,
+        imported_programs: Collection[tuple[int, str]] = (),
+    ) -> None:
         self._table = table
         self._faculty_resolver = FacultyResolver(faculties)
         self._faculty_names_text = ", ".join(faculties.values())
         self._faculty_id = faculty_id
-        titles = [column.title for column in table.columns]
-        self._program_columns = sorted(
-            table.column_indexes(PROGRAM), key=lambda index: not is_course_code_title(titles[index])
-        )
-        self.program = cache_by_cells([*table.column_indexes(CODE), *self._program_columns], self._program_name)
         self._faculty_by_name = cache(self._faculty_resolver.find_id)
+        columns = self._order_program_columns(imported_programs)
+        self.program = cache_by_cells([*table.column_indexes(CODE), *columns], partial(self._program_name, columns))
         self._cached_counts = cache_by_cells(table.column_indexes(CLASSROOMS, LABS, SEATS), self._parse_counts)
         self._cached_labels = cache_by_cells(table.column_indexes(NEEDS, LABELS, PREFERENCES), self._parse_labels)
         self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
-    def _program_name(self, row: Row) -> str:
+    def _order_program_columns(self, imported_programs: Collection[tuple[int, str]]) -> Sequence[int]:
+        """Return the columns of a name in the order of earlier lists, so that moving them renames no course."""
+        table = self._table
+        columns = sorted(
+            table.column_indexes(PROGRAM), key=lambda index: not is_course_code_title(table.columns[index].title)
+        )
+        if not imported_programs or not 1 < len(columns) <= _REORDERED_COLUMNS_MAX:
+            return columns
+        faculty_ids = set(map(self.faculty_id, table.rows))
+        names = {name for faculty_id, name in imported_programs if faculty_ids & {faculty_id, ANY_FACULTY}}
+
+        def count_known_rows(order: Sequence[int]) -> int:
+            return sum(self._program_name(order, row) in names for row in table.rows)
+
+        return max(permutations(columns), key=count_known_rows)  # a tie keeps the file's order
+
+    def _program_name(self, columns: Sequence[int], row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
-        parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in self._program_columns)]
+        parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in columns)]
         return reduce(_join_name, map(clean_text, parts))
 
     def parse(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:

@@ -123,7 +123,7 @@ def _read_source(
 ) -> RequestImport:
     whole_table, has_hours = find_request_table(source, options)
     table = without_skipped_rows(whole_table)
-    row_parser = RequestRowParser(table, options.faculties, options.faculty_id)
+    row_parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
     row_parser.notes.extend(unused_date_warnings(table))
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()
@@ -249,7 +249,7 @@ def _parse_sections(
         sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
     if released_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
         # A second parser keeps the notes on these rows out of the result.
-        parser = RequestRowParser(table, options.faculties, options.faculty_id)
+        parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
         released_table, released_times = table, times_parser
         if table.released_fields:
             released_table = table_of_older_releases(table)

@@ -109,3 +109,37 @@ def test_no_booking_changes_unless_its_row_did(system):
     system.put()
     assert system.export(TITLES, "--value=Kind:Bench=nothing")[0] == 0
     assert all(rooms != ("L-1",) for _, rooms, *_ in system.bookings().values())
+
+
+@pytest.mark.parametrize("subject", ["Subject", "Dept"])
+def test_swapping_the_columns_of_a_name_renames_no_course(system, subject):
+    def add_row(number):
+        system.rows.append({subject: "BIO", "Number": f"10{number}", "Sec": "01", "Hours": f"Mo {number + 7}:00-12:00"})
+
+    system.rows.clear()
+    add_row(1)
+    assert system.export(f"{subject} Number Sec Hours")[0] == 0
+    earlier = system.bookings()
+    add_row(2)
+    add_row(3)
+    assert system.export(f"Hours Number Sec {subject}")[0] == 0
+    bookings = system.bookings()
+    assert sorted(name for name, _ in bookings) == ["BIO 101 01", "BIO 102 01", "BIO 103 01"]
+    assert bookings["BIO 101 01", "Mon"] == earlier["BIO 101 01", "Mon"]
+
+
+def test_columns_of_a_name_can_be_swapped_after_an_undo(system, api):
+    system.rows = [{"Subject": "BIO", "Number": "101", "Sec": "01", "Hours": "Mo 8-10"}]
+    assert system.export("Number Subject Sec Hours")[0] == 0
+    assert list(system.bookings()) == [("101 BIO 01", "Mon")]
+    api.run("undo-import", "--yes")
+    assert system.export("Subject Number Sec Hours")[0] == 0
+    assert list(system.bookings()) == [("BIO 101 01", "Mon")]
+
+
+def test_a_renamed_course_does_not_return_to_its_first_name(system):
+    system.rows = [{"CRN": "9101", "Course": "BIO 101", "Subject": "BIO", "Number": "101", "Hours": "Mo 8-10"}]
+    assert system.export("CRN Number Subject Hours")[0] == 0
+    for titles in ("CRN Course Hours", "CRN Subject Number Hours"):
+        assert system.export(titles)[0] == 0
+        assert [name.startswith("BIO 101") for name, _ in system.bookings()] == [True], titles

@@ -57,6 +57,8 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
         names = name, *requirements.also
         if origin and requirements.hours:
             timed_programs.add((booking.faculty_id, booking.sent_program))
+            if origin.name:  # a later list may have renamed the course
+                timed_programs.add((booking.faculty_id, origin.name.removesuffix(f" {requirements.group}")))
         if names[1:]:
             cross_listed.update(names)
         if origin and not is_short_event(requirements):
