@@ -145,6 +145,8 @@ class Reading:
                 queries += [{"periodo": TERM, "fecha": DAY, "aula": room} for room in ROOMS]
             elif path == "/pedir/aula":
                 queries += [{"repite": number} for number in numbers]
+            elif path == "/pedir":
+                queries += [{"id": "again", "detalles_de": number} for number in numbers]
             for url in urls_of(path, values):
                 for query in queries:
                     self.fetch(f"{url}?{urlencode(query)}")

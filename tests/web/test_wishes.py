@@ -79,7 +79,10 @@ def test_retry_form_of_a_denied_request_keeps_its_details(browse):
     page = browse("/pedir?facultad=2&programa=Orquesta&salones=999&detalles=contact%09Ana%09title%09a%3Db+%3Ci%3E")
     page.submit()
     page.click("Solicitar de nuevo")
-    assert page.is_checked("contact: Ana; title: a=b <i>")
+    assert page.is_checked("contact: Ana; title: a=b <i>") and "Ana" not in page.url
+    page.fill("#salones", "many")
+    page.submit()
+    assert page.is_checked("contact: Ana; title: a=b <i>") and "Ana" not in page.url
     page.fill("#salones", "1")
     page.submit()
     assert page.text(".given")

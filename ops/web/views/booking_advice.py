@@ -108,7 +108,7 @@ def prefilled_form_url(booking: Booking) -> str:
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
     params |= {"tambien": "\t".join(requirements.also), "desde": requirements.first, "hasta": requirements.last}
     params |= {"repite": booking.number if requirements.origin else ""}
-    params |= {"detalles": "\t".join(part for detail in requirements.details for part in detail)}
+    params |= {"detalles_de": booking.number if requirements.details else ""}
     if requirements.dates:
         params |= {"cuando": ", ".join(map(dated_span_text, requirements.dates)), "semanas": ""}
     return f"/pedir?{urlencode({name: value for name, value in params.items() if value != ''})}"

@@ -63,11 +63,12 @@ FIT: Final = ("puestos", "necesita", "prefiere")
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
-    "entendido", "tambien", "desde", "hasta", "detalles", "repite",
+    "entendido", "tambien", "desde", "hasta", "detalles", "detalles_de", "repite",
 )  # fmt: skip
 """`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
-repeated, `tambien` has the names of its cross-listed sections, separated by tabs, `desde` and `hasta` its days,
-and `detalles` the name and text of each detail, also separated by tabs. `repite` is its number, if a list made it."""
+repeated, `tambien` has the names of its cross-listed sections, separated by tabs, and `desde` and `hasta` its days.
+`repite` is its number, if a list made it. `detalles_de` is the number of the request whose details are copied, which
+keeps notes out of URLs. Links of earlier releases have `detalles`, with each name and text separated by tabs."""
 
 VALUE_CHARS_MAX: Final = 3_000
 """The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
@@ -92,11 +93,21 @@ def build_routes(
             return time_input._replace(problem=translate_refusal(str(error), translate))
         return time_input
 
-    def booking_from_form(values: Mapping[str, str], translate: Translations) -> NewBooking | None:
+    def read_details(request: Request, values: Mapping[str, str]) -> NamedTexts:
+        number, history = values["detalles_de"], follower.history
+        source = history.find_booking(int(number)) if number and _is_valid_count(number, history.seq) else None
+        # A copy of a lecturer's note would be visible to every faculty.
+        if source is None or source.owner:
+            return _parse_details_field(values)
+        return signed_in_user(request).reader.details_of(source)
+
+    def booking_from_form(request: Request, values: Mapping[str, str]) -> NewBooking | None:
         """Return None if the form has errors, or if the user has yet to see how its times were understood."""
-        time_input = parse_time_input(values, translate)
+        time_input = parse_time_input(values, translations_for(request))
         is_confirmed = not time_input.problem and _format_parsed_times(time_input) == values["entendido"]
-        return _parse_booking(values, time_input) if is_confirmed and not any(_validate_form(values).values()) else None
+        if not is_confirmed or any(_validate_form(values).values()):
+            return None
+        return _parse_booking(values, time_input, read_details(request, values))
 
     def keep_origin(values: Mapping[str, str], request: RoomRequest) -> RoomRequest:
         """If the form repeats a denied row of a list, its request stays that row's."""
@@ -125,7 +136,7 @@ def build_routes(
             request,
             "rooms/ask.html",
             values=values,
-            details=_parse_details_field(values),
+            details=read_details(request, values),
             faculties=faculties,
             term=term,
             terms=terms,
@@ -149,7 +160,7 @@ def build_routes(
 
     async def submit_request(request: Request) -> Response:
         values = _read_form_values(await read_form(request))
-        if (booking := booking_from_form(values, translations_for(request))) is None:
+        if (booking := booking_from_form(request, values)) is None:
             return _redirect(PATH, values | {"revisar": "1"})
         plan = plan_booking(LoadedHistory(follower.history), config, signed_in_user(request).actor, booking)
         faculty_id, program_request = booking.faculty, keep_origin(values, plan.command)
@@ -173,7 +184,7 @@ def build_routes(
     async def hold_for_review(request: Request) -> Response:
         """Hold rooms for a few minutes and show them, so that the user can accept or reject them."""
         values = _read_form_values(await read_form(request))
-        if (booking := booking_from_form(values, translations_for(request))) is None:
+        if (booking := booking_from_form(request, values)) is None:
             return _redirect(PATH, values | {"revisar": "1"})
         faculty_id, booking.term = booking.faculty, booking.term or map_builder.default_term
         plan = plan_hold(LoadedHistory(follower.history), config, signed_in_user(request).actor, booking)
@@ -287,7 +298,7 @@ def _parse_weeks_field(values: Mapping[str, str]) -> Weeks | None:
         return None
 
 
-def _parse_booking(values: Mapping[str, str], time_input: TimeInput) -> NewBooking:
+def _parse_booking(values: Mapping[str, str], time_input: TimeInput, details: NamedTexts) -> NewBooking:
     times, days = _parse_times(values, time_input)
     fields = replace(
         times,
@@ -296,7 +307,7 @@ def _parse_booking(values: Mapping[str, str], time_input: TimeInput) -> NewBooki
         wishes=tuple(split_labels(values["prefiere"])),
         group=clean_text(values["grupo"]) or None,
         also=_parse_cross_listed_names(values),
-        details=_parse_details_field(values),
+        details=details,
     )
     return NewBooking(
         id=values["id"],
