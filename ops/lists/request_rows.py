@@ -187,11 +187,11 @@ class RequestRowParser:
         self._faculty_names_text = ", ".join(faculties.values())
         self._faculty_id = faculty_id
         self._faculty_by_name = cache(self._faculty_resolver.find_id)
+        self.notes = Diagnostics(table.notes)
         columns = self._order_program_columns(imported_programs)
         self.program = cache_by_cells([*table.column_indexes(CODE), *columns], partial(self._program_name, columns))
         self._cached_counts = cache_by_cells(table.column_indexes(CLASSROOMS, LABS, SEATS), self._parse_counts)
         self._cached_labels = cache_by_cells(table.column_indexes(NEEDS, LABELS, PREFERENCES), self._parse_labels)
-        self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
     def _order_program_columns(self, imported_programs: Collection[tuple[int, str]]) -> Sequence[int]:
@@ -205,10 +205,17 @@ class RequestRowParser:
         faculty_ids = set(map(self.faculty_id, table.rows))
         names = {name for faculty_id, name in imported_programs if faculty_ids & {faculty_id, ANY_FACULTY}}
 
-        def count_known_rows(order: Sequence[int]) -> int:
-            return sum(self._program_name(order, row) in names for row in table.rows)
+        def find_known_names(order: Sequence[int]) -> set[str]:
+            return names.intersection(self._program_name(order, row) for row in table.rows)
 
-        return max(permutations(columns), key=count_known_rows)  # a tie keeps the file's order
+        best_order, known_names = columns, find_known_names(columns)
+        for order in permutations(columns):
+            # Another list may have another order. A row that lost its known name would be booked twice.
+            if (found_names := find_known_names(order)) > known_names:
+                best_order, known_names = list(order), found_names
+        if best_order != columns:
+            self.notes.add("name_order", ", ".join(map(table.title, best_order)))
+        return best_order
 
     def _program_name(self, columns: Sequence[int], row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""

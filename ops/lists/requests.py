@@ -123,7 +123,8 @@ def _read_source(
 ) -> RequestImport:
     whole_table, has_hours = find_request_table(source, options)
     table = without_skipped_rows(whole_table)
-    row_parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
+    imported_programs = options.details.timed_programs if has_hours else ()
+    row_parser = RequestRowParser(table, options.faculties, options.faculty_id, imported_programs)
     row_parser.notes.extend(unused_date_warnings(table))
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()

@@ -25,7 +25,7 @@ ANSWERS = (
 
 class StudentSystem:
     def __init__(self, writer, file):
-        self.writer, self.file = writer, file
+        self.writer, self.file, self.preview = writer, file, ""
         self.rows = [dict(zip(TITLES.split(), row.split("|"), strict=True)) for row in ROWS]
 
     def export(self, titles, *options):
@@ -34,6 +34,7 @@ class StudentSystem:
         self.file.write_text("".join(",".join(line) + "\n" for line in lines))
         place = "--faculty", 1, "--term", self.writer.term, "--dir", self.writer.api.directory
         process = run_aulario("import", self.file, *place, "--yes", "--release-missing", *options)
+        self.preview = " ".join(process.stdout.split())
         return process.returncode, " ".join(process.stderr.split())
 
     def sections(self, *omitted):
@@ -123,6 +124,7 @@ def test_swapping_the_columns_of_a_name_renames_no_course(system, subject):
     add_row(2)
     add_row(3)
     assert system.export(f"Hours Number Sec {subject}")[0] == 0
+    assert f"keep the order of an earlier list: {subject}, Number" in system.preview
     bookings = system.bookings()
     assert sorted(name for name, _ in bookings) == ["BIO 101 01", "BIO 102 01", "BIO 103 01"]
     assert bookings["BIO 101 01", "Mon"] == earlier["BIO 101 01", "Mon"]
@@ -143,3 +145,20 @@ def test_a_renamed_course_does_not_return_to_its_first_name(system):
     for titles in ("CRN Course Hours", "CRN Subject Number Hours"):
         assert system.export(titles)[0] == 0
         assert [name.startswith("BIO 101") for name, _ in system.bookings()] == [True], titles
+
+
+@pytest.mark.parametrize(("last_title", "role"), [("Hours", "hours"), ("Rooms", "classrooms")])
+def test_a_list_keeps_its_own_names_if_another_list_has_another_order(system, last_title, role):
+    def send(list_name, titles, day, *numbers):
+        system.rows = [
+            {"Subject": "BIO", "Number": str(number), "Hours": f"{day} {hour}:00-{hour}:50", "Rooms": "1"}
+            for hour, number in enumerate(numbers, 8)
+        ]
+        columns = f"program,program,{role if list_name == 'extra' else 'hours'}"
+        assert system.export(titles, "--list", list_name, "--columns", columns)[0] == 0
+
+    send("classes", "Subject Number Hours", "Mo", 101, 102)
+    send("extra", f"Number Subject {last_title}", "Tu", 900)
+    send("extra", f"Number Subject {last_title}", "Tu", 900, 101, *([102] if role == "hours" else []))
+    with aulario.connect(system.writer.api.directory) as client:
+        assert [each.name for each in client.bookings(term=system.writer.term) if "900" in each.name] == ["900 BIO"]

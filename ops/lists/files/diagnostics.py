@@ -176,6 +176,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "missing_column": "column {0} is missing, so bookings keep the values that it gave them",
     "missing_skip_column": "column {0} is missing, so the rows that it skips would be booked",
     "missing_key_column": "column {0} is missing, so the rows may not match their bookings",
+    "name_order": "course names keep the order of an earlier list: {0}",
     "lost_times": "column {0} has no meeting times, so each row would be booked for the whole week",
     "saves_answers": "these answers will be kept for later lists with these columns and faculties",
     "drops_answers": "the answers kept for these columns and faculties will be dropped",
