@@ -16,6 +16,7 @@ from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, ReleaseRequest, Res
 from nodes.transport import sockets
+from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
 from projections.rooms.commands import Proposal, Reserve
 from tests.process.running_cluster import WITHIN_S, wait_for
@@ -47,7 +48,8 @@ class FakeServer:
         return socket
 
     def listen_again(self):
-        self.router = self._bind(zmq.ROUTER, self.endpoints["requests"])
+        # libzmq releases a closed socket's port in the background, which a real server's bind allows for.
+        self.router = sockets.bind_request_router(self._context, self.endpoints["requests"], OPEN)
 
     def send_heartbeats_until(self, condition, what):
         heartbeat = ServerHeartbeat("a", "primary", 1, 0, True, self.endpoints["requests"], ("a",))
@@ -78,7 +80,7 @@ class FakeServer:
 
 @pytest.fixture
 def servers():
-    context = zmq.Context()
+    context = sockets.context()
     primary, stopped = FakeServer(context), FakeServer(context)
     stopped.router.close()
     yield primary, stopped
