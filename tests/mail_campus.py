@@ -64,7 +64,7 @@ class MailCampus:
 
     def ask_and_withdraw(self, name, room):
         answer = Answer(self.ask(name, room, date(2026, 12, 1)), 1, False, Attribution(name, PROXY, role="requester"))
-        assert self.send(answer, principals.web("a")).code == "REJECTED"
+        assert (result := self.send(answer, principals.web("a"))).code == "REJECTED", result
 
     def ask_for_each(self, names, room):
         for offset, name in enumerate(names):

@@ -20,6 +20,8 @@ PAUSE_S: Final = 0.1
 
 _PAUSE_US: Final = int(PAUSE_S * 1_000_000)
 _BACKOFF_MAX: Final = 4
+_TURN_MAX_US: Final = 100_000
+"""A longer time between two turns of the connection's loop means that this process was not running."""
 
 ServerAnswer: TypeAlias = RegistrarAnswer | Proposal
 
@@ -55,6 +57,13 @@ class PendingCall:
         self.retry_due_us: dict[str, int] = {}
         """When each server is asked again. A server that is not listed is asked at once."""
         self._backoff = 1
+        self._running_us, self._last_turn_us = 0, self.started_us
+
+    def count_running_time(self, now_us: int) -> int:
+        """Return the call's age without the pauses of this process. Call this in every turn of the loop."""
+        self._running_us += min(now_us - self._last_turn_us, _TURN_MAX_US)
+        self._last_turn_us = now_us
+        return self._running_us
 
     def begin_attempt(self, server: str, now_us: int, retry_us: int) -> bool:
         """Return whether to send the request to a server now. It is sent again if no reply arrives in `retry_us`."""

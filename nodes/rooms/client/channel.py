@@ -94,7 +94,7 @@ class Channel:
         return any(call.request.transaction_id in link.awaited for link in self._links.values())
 
     def _has_failed(self, call: PendingCall, primary: str | None, now_us: int) -> bool:
-        age_us = now_us - call.started_us
+        age_us = call.count_running_time(now_us)  # a pause of this process says nothing about the servers
         if now_us >= call.deadline_us or (call.refusals and self._is_finally_refused(call, primary, age_us)):
             return True
         if call.waits_for_servers or age_us < REFUSED_US:

@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from itertools import groupby, islice
 from threading import Lock
 from typing import TYPE_CHECKING, Final, overload
-from weakref import WeakValueDictionary
+from weakref import WeakValueDictionary, finalize
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
@@ -58,10 +58,14 @@ class _ClientPool:
 
     def __init__(self) -> None:
         self.clients: dict[Principal, DirectClient] = {}
-        self.lock, self._owner_pid = Lock(), os.getpid()
+        self.lock = Lock()
+        # Unlike `__del__`, a finalizer runs only when no other thread can find this pool in `_pools` any more.
+        finalize(self, _stop_clients, self.clients, os.getpid()).atexit = False
 
-    def __del__(self) -> None:
-        for client in self.clients.values() if os.getpid() == self._owner_pid else ():
+
+def _stop_clients(clients: dict[Principal, DirectClient], owner_pid: int) -> None:
+    if os.getpid() == owner_pid:
+        for client in clients.values():
             client.stop()  # `close` would wait, and the garbage collector may run in the client's own thread
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import zmq
 
@@ -12,6 +12,9 @@ from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.transport import sockets
 from nodes.transport.sockets import Context, SocketSecurity
+
+_LAST_TRY_US: Final = 250_000
+"""The last part of the time to connect. It is timed separately, so that a pause of this process cannot use it up."""
 
 
 class AttemptResult(NamedTuple):
@@ -48,18 +51,21 @@ def send_once(
     socket, events = sockets.connect_monitored_req(context, endpoint, faculty, security)
     monitor, answer = AuthMonitor(events), None
     rejection_deadline_us = read_clock().boot_us + REFUSED_US
+    last_try_end_us = None
     poller = zmq.Poller()
     poller.register(socket, zmq.POLLIN)
     poller.register(events, zmq.POLLIN)
     try:
         socket.send(payload, zmq.NOBLOCK)
         while answer is None:
-            deadline_us = until_us
+            deadline_us, now_us = until_us, read_clock().boot_us
             if monitor.is_refused:
                 deadline_us = min(until_us, rejection_deadline_us)
             elif there_by_us is not None and not monitor.was_there:
-                deadline_us = min(until_us, there_by_us)
-            remaining_ms = -(-(deadline_us - read_clock().boot_us) // 1_000)
+                if last_try_end_us is None and now_us >= there_by_us - _LAST_TRY_US:
+                    last_try_end_us = now_us + _LAST_TRY_US
+                deadline_us = min(until_us, last_try_end_us or there_by_us - _LAST_TRY_US)
+            remaining_ms = -(-(deadline_us - now_us) // 1_000)
             with interruptible():
                 ready_sockets = dict(poller.poll(max(remaining_ms, 0)))
             monitor.read_connection_events()

@@ -1,5 +1,6 @@
 """A kept connection gives each request its own reply, and keeps their order when the primary restarts."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
@@ -12,7 +13,9 @@ from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_hear
 from nodes.rooms import wire
 from nodes.rooms.client.call import PendingCall
 from nodes.rooms.client.direct import DirectClient
+from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
+from nodes.rooms.clients.program_client import THERE_WITHIN_US
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest, Receipt, ReleaseRequest, Res
 from nodes.transport import sockets
@@ -141,6 +144,36 @@ def test_request_fails_early_after_the_servers_have_stopped(servers, client):
     wait_for(lambda: not client._channels[0]._links["a"].is_established, "the client notices the closed connection")
     [answer] = client.ask([RELEASE], 3_600 * LONG_US)
     assert (answer.status, answer.code) == ("UNAVAILABLE", NOT_REACHED)
+
+
+@pytest.mark.parametrize("is_connected", [False, True])
+def test_pause_of_the_client_is_not_taken_for_stopped_servers(servers, client, is_connected):
+    primary, answers = servers[0], []
+    if is_connected:
+        primary.serve(client, RELEASE, RELEASED)
+    call = PendingCall(HOLD, LONG_US, answers.append)
+    time.sleep(THERE_WITHIN_US / 1e6)  # the pause
+    client.start_calls([call])
+    wait_for(lambda: answers or primary.router.poll(0), "a request or a failure")
+    assert answers == []
+    assert HOLD in primary.receive()
+
+
+def test_new_sender_does_not_get_the_connection_that_the_last_one_is_closing(client):
+    sender, new_senders = Sender(client.config), []
+    connection = sender.connection(OPERATOR)
+
+    def stop_while_another_sender_starts():
+        del connection.stop
+        new_senders.append((new_sender := Sender(client.config), new_sender.connection(OPERATOR)))
+        connection.stop()
+
+    connection.stop = stop_while_another_sender_starts
+    del sender
+    wait_for(lambda: connection.is_closed, "the end of the unused connection")
+    [(_, new_connection)] = new_senders
+    with closing(new_connection):
+        assert not new_connection.is_closed
 
 
 def test_closing_ends_a_request_in_flight_as_unknown(servers, client):

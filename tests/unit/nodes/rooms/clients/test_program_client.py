@@ -15,6 +15,7 @@ from nodes.keys.public_keys import add_to_allow_list, new_keys
 from nodes.keys.secret_keys import load_secret, save_secret
 from nodes.process.loop import read_clock
 from nodes.rooms import principals, wire
+from nodes.rooms.clients import request_attempt
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.program_client import (
     ATTEMPTS_MAX,
@@ -164,6 +165,17 @@ def test_result_is_not_reached_if_the_handshake_never_completes(context: Context
     assert isinstance(reply, ProgramReply)
     assert (reply.res.status, reply.res.code, reply.attempts) == ("UNAVAILABLE", NOT_REACHED, ATTEMPTS_MAX)
     assert reply.elapsed_us >= 2 * THERE_WITHIN_US
+
+
+def test_client_that_was_paused_past_its_time_to_connect_still_tries(context, monkeypatch):
+    monkeypatch.setattr(request_attempt, "_LAST_TRY_US", LONG_US)
+    with sockets.bind_request_router(context, "tcp://127.0.0.1:*", OPEN) as router, ThreadPoolExecutor(1) as pool:
+        endpoint, now_us = sockets.bound_endpoint(router), read_clock().boot_us
+        attempt = pool.submit(send_once, FACULTY, endpoint, b"ping", now_us + LONG_US, context, OPEN, now_us - 1)
+        while not attempt.done():
+            if router.poll(10):
+                sockets.send_parts(router, router.recv_multipart()[0], b"", b"pong")
+    assert attempt.result().answer == b"pong"
 
 
 # --- one request and its attempts
