@@ -147,6 +147,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "mixed_codes": "{0} is not read as day letters because the column also contains {1}: correct that first",
     "unclear_dash": "{0} may mean two days or a range of days: list the days without a dash",
     "day_twice": "{0} names a day twice",
+    "after_time": "{0} follows a time: remove it, or read it as an empty text",
     "other_days": "the days {0} differ from those in the meeting times {1}: correct one of the two",
     "at_night": "the meeting starts before 06:00: write {0} or {1}",
     "half_day": "the meeting may be in the morning or in the evening: write {0} or {1}",

@@ -37,6 +37,7 @@ from ops.lists.times.time_parser import (
     mentions_time,
     parse_start_without_end,
     starts_with_time,
+    words_after_times,
 )
 from ops.lists.times.week_parser import parse_weeks
 from ops.lists.times.weekdays import SUNDAY, TimeParseError
@@ -202,16 +203,19 @@ class RowTimesParser:
         try:
             for cell in filter(is_serial_date, (cell_at(row, index) for index in chain(*self._time_columns))):
                 raise TimeParseError("serial", cell)
-            if any(
-                parse_start_without_end(time) is not None
-                for time in self._time_range_texts(row, self._day_names_by_column)
-            ):
+            times = self._time_range_texts(row, self._day_names_by_column)
+            if any(parse_start_without_end(time) is not None for time in times):
                 self._duration_minutes(row)  # reports an invalid duration
                 raise TimeParseError("no_end")
+            # The cells are parsed as one text, in which such a word could pass for a day of the next time.
+            for time in times if self._day_names_by_column else list(filter(None, times))[:-1]:
+                for word in words_after_times(time):
+                    raise TimeParseError("after_time", word)
             if starts_with_time(text):
                 hours = self._parse_times(text, self._weekday_of_date(row))
             else:
                 hours = self._hours_on_named_days(row)
+                self._check_weekday_cells(row)
             if self._needs_first_day and self._dates.is_single_day(row):
                 raise TimeParseError("needs_first_day")
         except TimeParseError as error:
@@ -232,6 +236,14 @@ class RowTimesParser:
         if named_days != weekdays_of(hours):
             raise TimeParseError("other_days", " ".join(days), times)
         return hours
+
+    def _check_weekday_cells(self, row: Row) -> None:
+        """Raise `TimeParseError` if the times in a weekday's column name another day."""
+        for index, day in self._day_names_by_column.items():
+            if self._has_time(cell := cell_at(row, index)) and any(map(str.isalpha, cell)):
+                days = tuple(self._time_parser.days_in(day))
+                if weekdays_of(self._parse_times(self._add_end_time(cell, row), days)) != set(days):
+                    raise TimeParseError("other_days", self._weekday_titles[index], cell)
 
     def _has_only_noon(self, row: Row) -> bool:
         """Return whether a row's only time is the word `noon`."""

@@ -37,6 +37,7 @@ _NUMBERED_DAY: Final = re.compile(r"(?<![\d:.])([2-6])\.?ª|\bthứ ?([2-7])(?![
 _PORTUGUESE_DAYS: Final = ("segunda", "terça", "quarta", "quinta", "sexta")
 _VIETNAMESE_DAYS: Final = ("hai", "ba", "tư", "năm", "sáu", "bảy")
 _DIGIT: Final = re.compile(r"\d")
+WORD: Final = re.compile(r"[^\W\d_]+")
 _TWO_LETTERS: Final = re.compile(r"\b[A-Za-z][a-z]\b")
 
 _EXPORTED_MEETING: Final = rf"(?:(?:{'|'.join(DAYS)}) )+\d\d:\d\d-\d\d:\d\d"
@@ -225,6 +226,14 @@ def _format_range(match: re.Match[str], hours_later: int) -> str:
 def starts_with_time(cell: str) -> bool:
     """Return whether a cell begins with a time range rather than with a day."""
     return mentions_time(cell[:4]) and _RANGE.match(_normalize(cell)) is not None
+
+
+@lru_cache(maxsize=4_096)
+def words_after_times(cell: str) -> Sequence[str]:
+    """Return the words that follow a cell's last time range, such as the `L` that marks a lab in `8-10 L`."""
+    *ranges, rest = _RANGE.split(_normalize(cell))
+    count = len(WORD.findall(rest)) if ranges else 0
+    return WORD.findall(cell)[-count:] if count else ()
 
 
 def mentions_time(text: str) -> bool:

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
-from typing import Final
 
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row, RowMeaning
 from ops.lists.request_rows import CLASSROOMS, DATES, LABS, WEEKDAYS
 from ops.lists.request_rows import WEEKS as WEEKS_FIELD
 from ops.lists.tables.cells import means_no, value_key
-from ops.lists.tables.columns import DAYS, HOURS, cell_at, collapse_whitespace, truncate_for_message
+from ops.lists.tables.columns import DAYS, FROM, HOURS, cell_at, collapse_whitespace, truncate_for_message
 from ops.lists.tables.table_detection import DetectedTable
+from ops.lists.times.time_parser import WORD, words_after_times
 from ops.lists.times.week_parser import parse_weeks
 from ops.lists.times.weekdays import TimeParseError
 from ops.lists.values.meanings import (
@@ -30,8 +29,6 @@ from ops.lists.values.meanings import (
     WEEKS,
     ValueMeaning,
 )
-
-_WORD: Final = re.compile(r"[^\W\d_]+")
 
 
 class ColumnMeanings:
@@ -90,10 +87,15 @@ class ColumnMeanings:
         return meanings.get(value_key(value), meanings.get(OTHER_VALUES, UNDECIDED) if value else NOTHING)
 
     def values_in(self, index: int, cell: str) -> Sequence[str]:
-        """Return a cell's values. Days occur in many combinations, so there each word is a value."""
-        has_days = self._table.columns[index].field in (DAYS, HOURS)
-        if has_days and value_key(cell) not in self.by_column.get(index, ()):
-            return list(dict.fromkeys(_WORD.findall(cell))) or [cell]
+        """Return a cell's values. Days and times occur in many combinations, so there each word is a value."""
+        field = self._table.columns[index].field
+        words: Sequence[str] = ()
+        if field in (DAYS, HOURS):
+            words = WORD.findall(cell)
+        elif field in WEEKDAYS and not self._table.column_indexes(HOURS, FROM):
+            words = words_after_times(cell)
+        if words and value_key(cell) not in self.by_column.get(index, ()):
+            return list(dict.fromkeys(words))
         return [cell]
 
     def count_values(self, indexes: Sequence[int]) -> Counter[str]:
@@ -139,7 +141,7 @@ class ColumnMeanings:
 
 
 def _replace_values(cell: str, texts: dict[str, str]) -> str:
-    return texts[cell] if cell in texts else _WORD.sub(lambda word: texts.get(word[0], word[0]), cell)
+    return texts[cell] if cell in texts else WORD.sub(lambda word: texts.get(word[0], word[0]), cell)
 
 
 @lru_cache(maxsize=256)

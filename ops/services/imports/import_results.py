@@ -224,7 +224,9 @@ class ImportReport:
         problems = list(self._describe_other_named_rooms(self._parsed_file.requests[index], rooms))
         if request.keeps_room and request.room not in rooms:
             key = "imports.room_taken"
-            if row.is_room_unsuitable:
+            if row.is_room_a_lab:
+                key = "imports.room_is_lab"
+            elif row.is_room_unsuitable:
                 key = "imports.room_too_small" if row.small_room_seats else "imports.room_unsuitable"
             students = (request.fit or ANY).seats
             problems.insert(0, self._translate(key, room=request.room, students=students, seats=row.small_room_seats))

@@ -166,7 +166,8 @@ class ImportPreview:
             if is_over_capacity:
                 request = _without_enrollment(request)
             if not is_suitable(request.room, request, open_term):
-                rows[index] = rows[index]._replace(is_room_unsuitable=True)
+                is_lab = is_suitable(request.room, request._replace(classrooms=0, labs=1), open_term)
+                rows[index] = rows[index]._replace(is_room_unsuitable=True, is_room_a_lab=is_lab)
             elif is_suitable(request.room, request, open_term, must_be_free=True):
                 rows[index] = rows[index]._replace(planned=request.room, is_over_capacity=is_over_capacity)
                 self._reserve_rows(rows, [index], term)

@@ -46,6 +46,7 @@ class UnpairedBooking(NamedTuple):
         ("effects", "exceptions", "is_room_unsuitable", "has_other_room"),
         ("small_room_seats", "is_over_capacity"),
         ("held_room",),
+        ("is_room_a_lab",),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -73,6 +74,7 @@ class PreviewRow(NamedTuple):
     small_room_seats: The seats of the room that it names, if that room lacks nothing but seats.
     is_over_capacity: Whether it keeps that room anyway.
     held_room: A room that it would get but for a pending request, if it gets none, or not the one that it names.
+    is_room_a_lab: Whether the room that it names is unsuitable only because it is a lab.
     """
 
     wish: ImportedRequest
@@ -104,6 +106,7 @@ class PreviewRow(NamedTuple):
     small_room_seats: int = 0
     is_over_capacity: bool = False
     held_room: HeldRoom | None = None
+    is_room_a_lab: bool = False
 
     @property
     def request(self) -> ImportedRequest:

@@ -103,6 +103,13 @@ def test_dates_without_a_year_cross_the_new_year():
         ("Horario;Día", "Ma 19:00 - 20:20;Jueves", "other_days"),
         ("Days;Time", "MW;Mon 8-9", "other_days"),
         ("Days;Time", "TT;8-9", "day_twice"),
+        ("Lunes;Martes;Miércoles", ";10-12 L;13-15", "after_time"),
+        ("Lunes;Martes;Miércoles", "8-9;10-12 (L);13-15", "after_time"),
+        ("Lunes;Martes;Miércoles", ";;13-15 L", "after_time"),
+        ("Lunes;Martes;Miércoles", "8-9;L 10-12;13-15", "other_days"),
+        ("Lunes;Martes;Miércoles", ";10-12 L, 13-15;", "other_days"),
+        ("Día 1;Hora 1;Día 2;Hora 2", "Martes;10-12 L;Jueves;13-15", "after_time"),
+        ("Lunes;Martes;Miércoles", ";10-12 hrs.;1-3 p.m.", "TU 10:00-12:00, WE 13:00-15:00"),
     ],
 )
 def test_weekday_may_be_repeated_but_not_contradicted(titles, row, result):

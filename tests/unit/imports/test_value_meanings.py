@@ -63,6 +63,12 @@ def test_rooms_in_weekday_columns_become_marks_and_online_days_are_dropped():
     assert days(read(text, "Lunes..Miércoles:ON-LINE=text:", "Lunes..Miércoles:*=text:X")) == ["MO WE", "TU"]
 
 
+def test_remark_after_a_time_in_a_weekday_column_is_a_value():
+    text = "Curso,Lunes,Martes,Miércoles\nArt,,10-12 L,13-15\nLaw,8-9,,1-3 pm L\nZoo,8-9,,\n"
+    assert shown(read(text))["Lunes..Miércoles"] == [("L", 2)]
+    assert days(read(text, "Lunes..Miércoles:L=text:")) == days(read(text.replace(" L", "")))
+
+
 @pytest.mark.parametrize(("header", "separator"), [("Día,Hora", ","), ("Horario", " ")])
 def test_day_letters_are_read_as_other_text(header, separator):
     text = f"Curso,{header}\n" + "".join(f"Art,{day}{separator}8-9\n" for day in [*"LAMJV", "L A M"])

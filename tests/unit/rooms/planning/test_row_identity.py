@@ -284,6 +284,13 @@ def test_sections_that_fit_keep_their_rooms_and_the_others_are_listed(registrar)
     ]
 
 
+def test_row_that_names_a_lab_is_told_how_to_keep_it(registrar):
+    registrar.preview("Art,A,20,Mo 8-10,lab", ROOMS, **KEEPING)
+    assert registrar.report.rows[0].room_problem.endswith("write 1 in a column titled labs")
+    registrar.preview("1,Art,A,20,Mo 8-10,lab\n,Law,A,20,Mo 8-10,plain", f"labs,{ROOMS}", **KEEPING)
+    assert [list(row.rooms) for row in registrar.report.rows] == [["lab"], ["plain"]]
+
+
 def test_sections_swap_rooms_although_another_cannot_move(registrar):
     rows = "Art,A,20,Mo 8-10,{}\nBio,A,35,Tu 8-10,{}\nLaw,A,20,Mo 8-10,{}\nGeo,A,20,We 8-10,{}"
     registrar.send(rows.format("plain", "plain", "large", "plain"), ROOMS, **KEEPING)
