@@ -20,6 +20,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
+from tests.replay.copies import Copy, assert_agree
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
@@ -46,13 +47,15 @@ def test_snapshot_contents_do_not_change_without_a_new_layout(name: str) -> None
 def restored_history(name: str) -> RequestHistory:
     """Restore the stored snapshots of a log, check that they equal its replay, and return the history."""
     snapshots = msgpack.unpackb(gzip.decompress((LOGS_DIR / f"{name}.snapshots.gz").read_bytes()))
+    restored, replayed = Copy(*projections()), Copy(*projections())
     with open_stored_log(name) as log:
-        for restored, replayed in zip(projections(), projections(), strict=True):
-            restore(restored, Snapshot(log.commit_seq(), log.head().hash, snapshots[restored.name]))
-            catch_up(replayed, log, log.commit_seq())
-            assert state_digest(restored) == state_digest(replayed)
-    assert isinstance(restored, RequestHistory)
-    return restored
+        for projection in restored:
+            restore(projection, Snapshot(log.commit_seq(), log.head().hash, snapshots[projection.name]))
+        replayed.caught_up(log, log.commit_seq())
+    assert state_digest(restored.history) == state_digest(replayed.history)
+    # Digests omit the indexes and counters that a restore rebuilds.
+    assert_agree({"a replay": replayed, "the stored snapshot": restored, "a new snapshot": replayed.restored()}, [])
+    return restored.history
 
 
 @pytest.mark.parametrize("name", ["rooms-roles", "rooms-publication", "rooms-import-answers"])
