@@ -8,7 +8,9 @@ from random import Random
 
 import pytest
 
-from projections.rooms.directory.events import GrantCreated, KeyRevoked
+from projections.rooms.directory.erasure import ERASED_NAMES_MAX
+from projections.rooms.directory.events import ErasureOrdered, FormatLevelRaised, GrantCreated, KeyRevoked
+from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
 from tests.replay.cluster import ReplicatedCampus
@@ -143,3 +145,17 @@ def test_a17_revoking_a_key_ends_its_links_in_their_order():
         directory.apply(GrantCreated(Grant(link_id, LINK, "Eva", link_id, scope=(key,))), seq, 0)
     directory.apply(KeyRevoked(*key), len(link_ids) + 1, 0)
     assert list(directory.revoked) == link_ids
+
+
+def test_a17_pending_erasures_keep_the_order_of_their_accounts_and_names():
+    """Random histories have so few names in an erasure that a set may keep their order by chance."""
+    directory, random, expected = Directory(), Random(0), []
+    directory.apply(FormatLevelRaised(SETTINGS_LEVEL), 1, 0)
+    for seq, person_number in enumerate(random.sample(range(1_000), 12), 2):
+        account = f"person{person_number}@example.edu"
+        names = tuple(f"Name {number}" for number in random.sample(range(1_000), ERASED_NAMES_MAX))
+        directory.apply(ErasureOrdered(account, names), seq, 0)
+        expected.append((account, (seq, names)))
+    restored = Directory.from_plain(directory.to_plain())
+    assert list(directory.pending_erasures.items()) == expected
+    assert list(restored.pending_erasures.items()) == expected
