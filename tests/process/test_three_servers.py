@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 from pathlib import Path
 
 from tests.process.running_cluster import aulario, cluster, wait_for
@@ -18,7 +19,9 @@ def test_cluster_survives_the_death_of_two_of_three_servers(tmp_path: Path) -> N
     with cluster(tmp_path / "c", "--servers", 3, "--faculties", 1, "--profile", "slow") as running:
         running.wait_in_sync()
         assert copies("Historia") == 3
-        for server in (running.active(), running.passive()):
+        primary, backup = running.active(), running.passive()
+        running.kill(backup["pid"], signal.SIGSTOP)  # or it could take over between the two deaths
+        for server in (primary, backup):
             running.kill(server["pid"])
         wait_for(lambda: len(running.active()["in_sync"]) == 1, "the third server alone")
         assert copies("Biología") == 1

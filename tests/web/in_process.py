@@ -44,6 +44,7 @@ from ops.config.directory import log_directory, prepare_cluster, run_directory, 
 from ops.config.time_zone import configured_zone, set_display_zone, set_logged_zone
 from ops.config.web_address import local_web_interface, web_base_url
 from ops.lab.scratch_directory import find_free_base_port
+from ops.web import background_priority
 from ops.web import process as web
 from ops.web.live import log_follower
 from ops.web.rooms import app as rooms_app
@@ -224,6 +225,8 @@ def _patient_pages() -> Iterator[None]:
         patch.setattr(rooms_app, "CommandSender", partial(rooms_app.CommandSender, wait_s=WITHIN_S / 2))
         patch.setattr(log_follower, "READ_WITHIN_S", WITHIN_S / 2)
         patch.setattr(TimingConfig, "position_wait_s", WITHIN_S / 2)
+        # Parallel tests keep every core busy, which would starve previews and verifications of a low priority.
+        patch.setattr(background_priority, "NICENESS", 0)
         yield
 
 

@@ -182,6 +182,7 @@ class Reading:
         return matched
 
 
+@pytest.mark.timeout(400)  # reading every route takes over two minutes on a busy machine
 @pytest.mark.parametrize("reader", READERS)
 def test_each_reader_finds_exactly_their_markers(marked, reader):
     seqs = defaultdict(list)
