@@ -1,4 +1,4 @@
-"""An executable model of rules R1 to R8 of docs/internals/replication.md.
+"""An executable model of rules R1 to R8 and R20 of docs/internals/replication.md.
 
 Each action takes the state and the acting server, and returns the next state, or raises NotAllowed. There are no
 clocks: an action that a timeout or a closed connection triggers in the real code may happen here at any time. Pre-votes
@@ -14,6 +14,8 @@ R7      receive_read, send_beacon,     primary.py: _serve_reads; read_queue.py, 
         acknowledge_beacon,
         answer_read
 R8      copy_log, learn_commit         backup.py: _append_or_replace, _advance_commit_point
+R20     shrink, grow, claim,           in_sync_set.py; primary.py: _update_shortage
+        answer_write, answer_read
 """
 
 from __future__ import annotations
@@ -45,6 +47,9 @@ class Rule(Enum):
     HIGHER_STAMP = "R7: only a beacon sent after a read confirms it"
     MATCHING_COMMIT = "R8: a backup commits only what matches the primary's log"
     KEEP_MATCHING = "R8: a backup truncates its log only where it differs from the primary's"
+    KEEP_MEMBERS = "R20: no swap reduces the in-sync set below min_copies"
+    DISTINCT_SERVERS = "R20: a new disk replaces its server's old disk in the in-sync set"
+    REFUSE_REQUESTS = "R20: a primary refuses requests until min_copies members are in sync"
 
 
 class NotAllowed(Exception):
@@ -60,7 +65,7 @@ def starts_with(log, prefix):
 
 
 def check_invariants(state):
-    """Check I1, I4 and I7. The actions `append` and `answer_read` check I2 and I6."""
+    """Check I1, I4 and I7. The action `append` checks I2, and the answers check I6 and I10."""
     epochs = {epoch for epoch, _ in state.primaries}
     if len(epochs) < len(state.primaries):
         raise Violation("I1: an epoch has two primaries")
@@ -75,8 +80,9 @@ def check_invariants(state):
 class Protocol:
     """The actions of the protocol, optionally with one rule broken."""
 
-    def __init__(self, broken=None):
+    def __init__(self, broken=None, min_copies=1):
         self.broken = broken
+        self.min_copies = min_copies
 
     def _require(self, condition, rule):
         if not condition and rule is not self.broken:
@@ -107,6 +113,7 @@ class Protocol:
 
     def answer_write(self, state, server, seq):
         self._require(server.primary and seq <= server.commit_seq, Rule.ANSWER_COMMITTED)
+        self._check_copies(state, server, seq)
         return state
 
     def _required_backups(self, server):
@@ -145,12 +152,13 @@ class Protocol:
     # -- R3 Shrink
 
     def shrink(self, state, server, in_sync):
-        """The primary asks to remove members. Asking for the same members cancels a join."""
+        """The primary asks to remove members. Asking for the same members cancels a join or a takeover."""
         self._require(server.primary, "only a primary removes members")
         self._require({server.member} <= in_sync <= server.memory.register.in_sync, "shrinking only removes backups")
         return self._request_swap(state, server, in_sync)
 
     def _request_swap(self, state, server, in_sync):
+        self._require(len(in_sync) >= min(self.min_copies, len(server.memory.register.in_sync)), Rule.KEEP_MEMBERS)
         register = Register(server.epoch + 1, server.member, frozenset(in_sync), server.run)
         return state._replace(swaps=state.swaps | {register})
 
@@ -159,18 +167,24 @@ class Protocol:
     def start_join(self, state, server, member):
         """The member becomes pending, and remains so until the next epoch."""
         primary = server.primary
-        self._require(primary and server.commit_seq >= primary.first_seq, "only a serving primary adds members")
+        self._require(primary, "only a primary adds members")
+        # With min_copies, the first commit may need the new member (R20).
+        self._require(server.commit_seq >= primary.first_seq or self.min_copies > 1, "the primary is not serving yet")
         self._require(not primary.pending, "one member joins in each epoch")
         self._require(member not in server.memory.register.in_sync, "the member is already in sync")
         return state.update(server.update_primary(pending=member, join_seq=len(server.memory.log)))
 
-    def grow(self, state, server):
+    def grow(self, state, server, in_sync):
+        """The primary asks to add the pending member, and may remove others in the same swap."""
         primary = server.primary
         self._require(primary and primary.pending, "only a pending member is added")
         self._require(
             self._acknowledged(state, "ack", server.epoch, primary.pending) >= primary.join_seq, Rule.CAUGHT_UP
         )
-        return self._request_swap(state, server, server.memory.register.in_sync | {primary.pending})
+        added_members = in_sync - server.memory.register.in_sync
+        self._require(server.member in in_sync and added_members == {primary.pending}, "only a pending member is added")
+        self._require(len({member[0] for member in in_sync}) == len(in_sync), Rule.DISTINCT_SERVERS)
+        return self._request_swap(state, server, in_sync)
 
     # -- R5 Promote
 
@@ -183,11 +197,17 @@ class Protocol:
         return state.update(server.write(promised=register.epoch + 1))
 
     def claim(self, state, server):
-        """A backup, or a primary that has restarted (R6), asks to lead the next epoch alone."""
+        """A backup, or a primary that has restarted (R6), asks to lead the next epoch with the other survivors."""
         self._require(not server.primary, "a primary claims nothing")
-        was_primary = server.memory.register.primary == server.member
+        register = server.memory.register
+        was_primary = register.primary == server.member
         self._require(was_primary or server.disk.promised > server.epoch, "R5: a backup stores its promise first")
-        return self._request_swap(state, server, {server.member})
+        in_sync = {server.member}
+        if len(register.in_sync) > 2:
+            in_sync |= register.in_sync - {register.primary}
+        if len(in_sync) < self.min_copies:
+            in_sync |= register.in_sync
+        return self._request_swap(state, server, in_sync)
 
     def grant(self, state, _witness, register):
         """The witness's compare-and-swap. It is durable before the reply, so a crash of the witness changes nothing."""
@@ -207,8 +227,10 @@ class Protocol:
         primary = None
         if register.primary == server.member and is_own_run:
             # Waiting reads survive only if this server remains the primary (R6b).
-            primary = server.primary or Primary(first_seq=len(server.memory.log) + 1)
+            primary = server.primary or Primary(first_seq=len(server.memory.log) + 1, has_accepted_requests=False)
             primary = primary._replace(pending=None, join_seq=0)
+            if len(register.in_sync) >= self.min_copies:
+                primary = primary._replace(has_accepted_requests=True)
             state = state._replace(primaries=state.primaries | {(register.epoch, server.member)})
         server = server.write(register=register, promised=max(server.memory.promised, register.epoch))
         return state.update(server._replace(primary=primary))
@@ -249,6 +271,7 @@ class Protocol:
             raise Violation("I6: a read lacks an event that had committed before it arrived")
         if not starts_with(state.committed, server.memory.log[: read.seq]):
             raise Violation("I6: a read returned uncommitted state")
+        self._check_copies(state, server, read.seq)
         reads = list(server.primary.reads)
         reads.remove(read)
         return state.update(server.update_primary(reads=tuple(reads)))
@@ -267,6 +290,16 @@ class Protocol:
         self._require(starts_with(server.memory.log, log), Rule.MATCHING_COMMIT)
         return state.update(server._replace(commit_seq=max(seq, server.commit_seq)))
 
+    # -- R20 Minimum copies
+
+    def _check_copies(self, state, server, seq):
+        """Check I10. A lost disk counts, because it can fail while its acknowledgement is in transit."""
+        self._require(server.primary.has_accepted_requests, Rule.REFUSE_REQUESTS)
+        logs = [*state.lost_logs, *((other.name, other.disk.log) for other in state.servers)]
+        holders = {name for name, log in logs if starts_with(log, server.memory.log[:seq])}
+        if len(holders) < self.min_copies:
+            raise Violation(f"I10: a result was confirmed when only {' and '.join(sorted(holders))} had stored it")
+
     # -- disks and faults
 
     def flush(self, state, server):
@@ -282,4 +315,6 @@ class Protocol:
 
     def replace_disk(self, state, server):
         disk_number = server.disk_number if self.broken is Rule.NEW_MEMBER else server.disk_number + 1
+        if self.min_copies > 1:  # otherwise the primary's own disk satisfies I10, and the search has fewer states
+            state = state._replace(lost_logs=state.lost_logs | {(server.name, server.disk.log)})
         return state.update(Server(server.name, disk_number, server.run + 1))

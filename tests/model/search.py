@@ -36,6 +36,7 @@ class Bounds(NamedTuple):
     crashes: int = 0
     disks: int = 0
     handovers: int = 0
+    min_copies: int = 1
 
     def __str__(self):
         return ", ".join(f"{name} {value}" for name, value in self._asdict().items() if value)
@@ -50,8 +51,17 @@ NEW_DISK = Bounds(epochs=2, batches=1, disks=1)
 THREE_SERVERS = Bounds("abc", "bc", epochs=1, batches=2)
 HANDOVER_READ = Bounds(epochs=1, batches=2, reads=1, beacons=1, handovers=1)
 THREE_SERVERS_READ = Bounds("abc", "bc", epochs=1, batches=1, reads=1, beacons=1)
+TWO_COPIES = Bounds(epochs=2, batches=2, min_copies=2)
+TWO_COPIES_NEW_DISK = NEW_DISK._replace(min_copies=2)
+TWO_COPIES_RESTORED = JOIN._replace(min_copies=2)
+TWO_OF_THREE = THREE_SERVERS._replace(min_copies=2)
+TWO_OF_THREE_JOIN = Bounds("abc", "b", epochs=2, batches=1, min_copies=2)
+THREE_COPIES_NEW_DISK = Bounds("abc", "b", epochs=1, disks=1, min_copies=3)
 
-BOUNDS = (READS, JOIN, REJOIN, HANDOVER, HANDOVER_READ, NEW_DISK, THREE_SERVERS, THREE_SERVERS_READ, CRASH)
+BOUNDS = (
+    *(READS, JOIN, REJOIN, HANDOVER, HANDOVER_READ, NEW_DISK, THREE_SERVERS, THREE_SERVERS_READ, CRASH),
+    *(TWO_COPIES, TWO_COPIES_NEW_DISK, TWO_COPIES_RESTORED, TWO_OF_THREE, TWO_OF_THREE_JOIN, THREE_COPIES_NEW_DISK),
+)
 LARGE_BOUNDS = (
     Bounds(epochs=4, batches=3),
     Bounds(epochs=2, batches=2, disks=1),
@@ -60,6 +70,9 @@ LARGE_BOUNDS = (
     Bounds(epochs=2, batches=3, reads=1, beacons=1),
     Bounds(epochs=1, batches=2, reads=1, beacons=1, crashes=1),
     Bounds("abc", "bc", epochs=2, batches=2),
+    Bounds(epochs=2, batches=2, crashes=1, min_copies=2),
+    Bounds(epochs=2, batches=2, disks=1, min_copies=2),
+    Bounds("abc", "bc", epochs=2, batches=2, min_copies=2),
 )
 
 WRITES_IN_PROGRESS = 2
@@ -88,7 +101,7 @@ class Result(NamedTuple):
 
 def search(bounds, broken=None):
     """Search breadth first, so that the first counterexample is a shortest one."""
-    protocol = Protocol(broken)
+    protocol = Protocol(broken, bounds.min_copies)
     start = (running_cluster(bounds), bounds)
     origins = {start: None}
     tried = set()
@@ -126,14 +139,15 @@ def running_cluster(bounds):
     """Return a cluster in which `a` has committed one event, and has asked to remove any of its backups."""
     register = Register(1, "a1", frozenset(f"{name}1" for name in "a" + bounds.in_sync), author=0)
     log = ("first event",)
-    servers = [Server("a", versions=(Data(register, 1, log),), commit_seq=1, primary=Primary(first_seq=1, stamp=1))]
+    primary = Primary(first_seq=1, stamp=1, has_accepted_requests=len(register.in_sync) >= bounds.min_copies)
+    servers = [Server("a", versions=(Data(register, 1, log),), commit_seq=1, primary=primary)]
     for name in bounds.servers[1:]:
         servers.append(Server(name, versions=(Data(register, 1, log if name in bounds.in_sync else ()),)))
     state = State(tuple(servers), (register,), committed=log, primaries=frozenset({(1, "a1")}))
     state = state.send(("log", 1), log).send(("commit", 1), 1)
     if bounds.reads:
         state = state.send(("beacon", 1), 1)
-    return take_immediate_steps(Protocol(), state, bounds, [])
+    return take_immediate_steps(Protocol(min_copies=bounds.min_copies), state, bounds, [])
 
 
 def take_step(protocol, state, action, name, *arguments):
@@ -148,7 +162,7 @@ def take_immediate_steps(protocol, state, remaining, steps):
             for _ in server.versions[1:]:
                 state = take_step(protocol, state, "flush", server.name)
                 steps.append(("flush", server.name))
-    for step in [*replies(state), *(swap_requests(state) if remaining.epochs else ())]:
+    for step in [*replies(state), *(swap_requests(state, remaining) if remaining.epochs else ())]:
         try:
             next_state = take_step(protocol, state, *step)
         except NotAllowed:
@@ -199,6 +213,8 @@ def primary_choices(state, server, remaining):
     yield "append", name, (f"event of {name}, epoch {server.epoch}, run {server.run}",)
     yield "send_beacon", name, server.primary.stamp + 1
     yield "step_down", name
+    if server.commit_seq >= server.primary.first_seq:
+        yield "answer_write", name, server.commit_seq
     for seq in range(server.commit_seq + 1, head_seq + 1):
         yield "commit", name, seq
     for seq in range(server.commit_seq, head_seq + 1):
@@ -224,17 +240,18 @@ def replies(state):
                     yield "learn_commit", server.name, epoch, seq
 
 
-def swap_requests(state):
+def swap_requests(state, bounds):
     for server in state.servers:
         if not server.primary:
             yield "claim", server.name
             continue
-        yield "grow", server.name
-        in_sync = server.memory.register.in_sync
+        in_sync, pending = server.memory.register.in_sync, server.primary.pending
         backups = sorted(in_sync - {server.member})
-        for count in range(0 if server.primary.pending else 1, len(backups) + 1):
+        for count in range(0 if pending or bounds.min_copies > 1 else 1, len(backups) + 1):
             for late_members in combinations(backups, count):
                 yield "shrink", server.name, set(in_sync) - set(late_members)
+                if pending:
+                    yield "grow", server.name, {*in_sync, pending} - set(late_members)
 
 
 def messages_for(state, server):
@@ -287,6 +304,7 @@ def without_needless_steps(protocol, start, path):
 
 def describe_step(action, name, *arguments):
     parameters = list(signature(getattr(Protocol, action)).parameters)[3:]
+    arguments = [" ".join(sorted(value)) if isinstance(value, set) else value for value in arguments]
     details = ", ".join(f"{parameter}={value}" for parameter, value in zip(parameters, arguments, strict=True))
     return f"{name}: {action}({details})"
 

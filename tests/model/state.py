@@ -42,6 +42,8 @@ class Primary(NamedTuple):
     reads: tuple[Read, ...] = ()
     pending: str | None = None
     join_seq: int = 0
+    has_accepted_requests: bool = True
+    """False until `min_copies` members have been in sync. An accepted request may be answered in any later epoch."""
 
 
 class Server(NamedTuple):
@@ -99,6 +101,7 @@ class State(NamedTuple):
     # No server can see the remaining fields. They record history for the invariants.
     committed: tuple = ()
     primaries: frozenset[tuple[int, str]] = frozenset()
+    lost_logs: frozenset[tuple[str, tuple]] = frozenset()
 
     def server(self, name):
         return self.servers[ord(name) - ord("a")]

@@ -13,7 +13,10 @@ from tests.model.search import (
     NEW_DISK,
     READS,
     REJOIN,
+    THREE_COPIES_NEW_DISK,
     THREE_SERVERS_READ,
+    TWO_COPIES,
+    TWO_COPIES_RESTORED,
     Bounds,
     search,
 )
@@ -38,6 +41,9 @@ COUNTEREXAMPLES = {
     Rule.HIGHER_STAMP: (READS, "I6"),
     Rule.MATCHING_COMMIT: (REJOIN, "I7"),
     Rule.KEEP_MATCHING: (REJOIN, "I4"),
+    Rule.KEEP_MEMBERS: (TWO_COPIES, "I10"),
+    Rule.DISTINCT_SERVERS: (THREE_COPIES_NEW_DISK, "I10"),
+    Rule.REFUSE_REQUESTS: (TWO_COPIES_RESTORED, "I10"),
 }
 
 

@@ -49,7 +49,7 @@ UNMODELLED_MUTANTS = {
     # It changes the application's state, but not the log.
     "partial batch applied",
 }
-MUTANTS_OF_R1_TO_R8 = {name for name, mutant in MUTANTS.items() if re.fullmatch("R[1-8]b?", mutant.rule)}
+MODELLED_RULE_MUTANTS = {name for name, mutant in MUTANTS.items() if re.fullmatch("R[1-8]b?|R20", mutant.rule)}
 
 
 @pytest.fixture(autouse=True)
@@ -92,7 +92,7 @@ def test_the_long_simulation_validates_traces_in_its_worker_processes():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(MUTANTS_OF_R1_TO_R8 - UNMODELLED_MUTANTS))
+@pytest.mark.parametrize("name", sorted(MODELLED_RULE_MUTANTS - UNMODELLED_MUTANTS))
 def test_the_model_rejects_the_mutant(name):
     with apply_mutant(MUTANTS[name]), pytest.raises(TraceRejected):
         run_seed_or_script(name if name in DIRECTED else FOUND_AT[name])

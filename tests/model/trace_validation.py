@@ -38,7 +38,7 @@ class TraceValidator:
         if not self.is_modelled:
             return
         try:
-            self.state = take_step(Protocol(), self.state, action, name, *arguments)
+            self.state = take_step(Protocol(min_copies=self.min_copies), self.state, action, name, *arguments)
             check_invariants(self.state)
         except (NotAllowed, Violation) as error:
             (reason,) = error.args
@@ -166,7 +166,7 @@ class TraceValidator:
             elif in_sync <= server.memory.register.in_sync:
                 self.act("shrink", node.name, in_sync)
             else:
-                self.act("grow", node.name)
+                self.act("grow", node.name, in_sync)
 
     def _follow_answers(self, node, effect):
         self._follow_commit(node)
