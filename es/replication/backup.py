@@ -145,13 +145,16 @@ class BackupRole:
         self.heard_us = now_us
         self.disconnected_us = None
         self.is_idle = node.is_idle_at(beacon)
-        node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
+        node.beacon_ts_us = beacon.ts_us
         self.primary_head_seq = beacon.head_seq
         head = node.chain.head
         if beacon.head_seq <= head.seq:
             self.level_us = now_us
         if (beacon.head_seq, beacon.head_hash) == (head.seq, head.hash):
             self.matched = head
+            # Log time may jump at an epoch's first batch. A takeover without that batch would shorten holds (R13).
+            if head.epoch == node.epoch:
+                node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
         elif beacon.head_seq > head.seq:
             self._record_gap(now_us)
         self._primary_commit_seq = max(self._primary_commit_seq, beacon.commit_seq)

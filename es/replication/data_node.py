@@ -81,6 +81,8 @@ class DataNode:
         commit_seq: The commit point, which never decreases. Events applied beyond it are speculative.
         life: A unique id for this run of the process.
         last_ts_us: The latest known log time, from the last batch or a later beacon of the primary (R13).
+        beacon_ts_us: The time in this epoch's last beacon, even if this node lacks the batches before it.
+        min_copies: How many servers must store a result before this node, as primary, confirms it (R20).
         witness_said_us: The witness's timestamp on the latest reply that this process has received from it.
         has_left: Whether this process is shutting down and has stopped sending to other data nodes (R12).
     """
@@ -92,6 +94,7 @@ class DataNode:
         timing: Timing,
         now: ClockReading,
         begin: Callable[[], Fold] | None = None,
+        min_copies: int = 1,
     ) -> None:
         identity = log.identity
         self.cluster_id = identity.cluster_id
@@ -99,6 +102,7 @@ class DataNode:
         """This node's name and the incarnation of its disk."""
         self.life = f"{self.me.node}.{now.wall_us:x}.{now.boot_us:x}{NO_LEASE_SUFFIX}"
         self.timing = timing
+        self.min_copies = min_copies
         self.chain = BatchChain(log)
         self.initial_state = begin or partial(Fold, machines)
         self.fold = self.initial_state()
@@ -113,6 +117,7 @@ class DataNode:
         known_epoch = max(self.chain.head.epoch, self.register.epoch if self.register else 0)
         self.promised = max(known_epoch, int.from_bytes(stored_promise, "big") if stored_promise is not None else 0)
         self.last_ts_us = self.chain.head.ts_us
+        self.beacon_ts_us = 0
         self.witness_said_us: int | None = None
         self.out: list[Effect] = []
         """The effects that the caller has yet to receive."""
@@ -258,6 +263,7 @@ class DataNode:
         # A deposed primary's clock may have been ahead of its successor's, which would shorten the next outage (R13).
         if register.primary != self.me and not self._keeps_same_primary(register):
             self.last_ts_us = self.chain.head.ts_us  # discard the deposed primary's log time, even if it is our own
+        self.beacon_ts_us = 0
         self.register = register
         self.promised = max(self.promised, register.epoch)
         records = (REGISTER, register.pack()), (PROMISED, self.promised.to_bytes(8, "big"))
@@ -378,7 +384,7 @@ class DataNode:
                 interval = min(interval, SNAPSHOT_INTERVAL_US)
             self._seq_at_snapshot_interval = self.fold.seq
         has_interval_ended = ts_us // interval > before_us // interval
-        is_recent = ts_us + interval > self.last_ts_us
+        is_recent = ts_us + interval > max(self.last_ts_us, self.beacon_ts_us)
         if has_interval_ended and is_recent:
             batch_hash = self.chain.hash_at(self.fold.seq)
             assert batch_hash is not None, "the state must be at the end of a batch"

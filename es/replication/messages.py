@@ -205,7 +205,8 @@ class StateDigest(NamedTuple):
 class Outdated(NamedTuple):
     """The reply to a message from an old epoch, naming the newer `epoch`.
 
-    This is only a hint: the receiver confirms it with the witness.
+    This is only a hint: the receiver confirms it with the witness. A backup that has promised the next epoch names the
+    current one (R20).
     """
 
     cluster_id: str

@@ -1,6 +1,7 @@
 """The primary role: batching, commits, replies, heartbeats, the in-sync set and handover.
 
-It implements rules R1, R3, R4, R6b, R7 and R11-R13. Beacons are paced in beacons.py, and reads wait in read_queue.py.
+It implements rules R1, R3, R4, R6b, R7, R11-R13 and R20. Beacons are paced in beacons.py, reads wait in read_queue.py,
+and in_sync_set.py computes the members of a swap.
 
 A `PrimaryRole` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
 epochs that this node starts in order to shrink or grow the in-sync set (R6b). If another node becomes primary, the
@@ -35,6 +36,7 @@ from es.replication.commit_point import commit_point, count_copies
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, PublishFrame, Refusal, SendAnswers
 from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent
+from es.replication.in_sync_set import add_member, remove_members
 from es.replication.log_clock import LogClock
 from es.replication.messages import (
     NUMBER_END,
@@ -78,12 +80,14 @@ class InFlightBatch:
 class PeerProgress:
     """A backup's replication progress in this epoch, as known to the primary.
 
-    `beacon_us` is the stamp, and so the send time, of the last beacon that the backup acknowledged.
+    `beacon_us` is the stamp, and so the send time, of the last beacon that the backup acknowledged. `heard_us` is
+    when its last acknowledgement of any kind arrived.
     """
 
     durable_seq: int = 0
     applied_seq: int = 0
     beacon_us: int = 0
+    heard_us: int = LONG_AGO_US
 
 
 class PrimaryRole:
@@ -94,6 +98,10 @@ class PrimaryRole:
         pending: The member that is joining the in-sync set, if any. Commits already wait for it (R4).
         leaves: Whether a handover is in progress. No new requests are accepted meanwhile (R11).
         heir: The successor in a handover: a node that is known to have the whole log.
+        first_epoch: The epoch in which this period as primary began.
+        shortage_since_us: Since when fewer than `min_copies` in-sync members have been responding, or None (R20).
+        has_excluded_backup: Whether a running backup cannot take part until the next epoch, because it has promised
+            that epoch, or its disk was believed to be replaced (R20).
     """
 
     def __init__(self, node: DataNode, now: ClockReading, cause: str, silence_us: int, promote_began_us: int) -> None:
@@ -118,6 +126,10 @@ class PrimaryRole:
         self._handover_stamp: int | None = None
         self.pending: Member | None = None
         self.opened = False
+        self.first_epoch = node.epoch
+        # A claim may have kept dead members. A new log is exempt, so that its application can queue a first event.
+        self.shortage_since_us = now.boot_us if node.min_copies > 1 and node.chain.head.seq else None
+        self.has_excluded_backup = False
         self._open_batch_answers: list[ClientAnswer] = []
         self._last_batch_request_count = 0
         self._unanswered_count = 0
@@ -134,6 +146,7 @@ class PrimaryRole:
         outage_us = max(ts_us - node.last_ts_us, node.timing.retry_us) if node.last_ts_us else 0
         promote_us = now.boot_us - promote_began_us
         self._start_epoch(now, cause, outage_us, silence_us // 1000, promote_us // 1000)
+        self._update_shortage(now)
 
     @property
     def unanswered_count(self) -> int:
@@ -148,6 +161,8 @@ class PrimaryRole:
         Return None if the reply will follow in a `SendAnswers` effect. Any other result is a rejection that had no
         effect and can be sent immediately.
         """
+        if self.shortage_since_us is not None:
+            return Refusal("NOT_ACTIVE")
         if self._unanswered_count >= WAITERS_MAX:
             return BUSY
         batch = self.open_batch
@@ -169,6 +184,8 @@ class PrimaryRole:
 
     def read_position(self, waiter: Any, now: ClockReading) -> Refusal | None:
         """Queue a read whose answer refers to the commit point (R7). Return like `submit`."""
+        if self.shortage_since_us is not None:
+            return Refusal("NOT_ACTIVE")
         if self._unanswered_count >= WAITERS_MAX:
             return BUSY
         # A new primary's commit point may lack events that its predecessor confirmed. Its first batch follows them.
@@ -281,7 +298,12 @@ class PrimaryRole:
 
     def copies_of(self, seq: int) -> int:
         """Return the number of nodes known to store event `seq` durably."""
-        return count_copies(self.node.me, seq, self._required_with_all_disks(), self._acked_seqs())
+        node, acked = self.node, self._acked_seqs()
+        assert node.register is not None
+        # An in-sync member has every committed event (I4), even before it has compared its log in this epoch.
+        for member in acked.keys() & node.register.in_sync:
+            acked[member] = max(acked[member], node.commit_seq)
+        return count_copies(node.me, seq, self._required_with_all_disks(), acked)
 
     def _required_with_all_disks(self) -> set[Member]:
         """Return the members that commits wait for, plus the same nodes under any other disk id seen in this epoch.
@@ -396,6 +418,7 @@ class PrimaryRole:
             }
         if member in self._replaced_members:
             node.count_ignored("disk replaced")
+            self.has_excluded_backup = True  # unless the message was delayed, an operator has put the old disk back
             return None
         return peer
 
@@ -415,8 +438,7 @@ class PrimaryRole:
         """Count an acknowledgement if its hash matches the primary's log at that position (R2)."""
         peer = self._progress_of(ack.member)
         if peer is not None and self._record_ack(ack.member, peer, ack.durable_seq, ack.hash):
-            self._start_join_if_ready(ack.member, now.boot_us)
-            self._advance_commit_point(now)
+            self._on_progress(ack.member, now)
 
     def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
         """Record a backup's progress and the stamp that it acknowledged, which confirms earlier reads (R7)."""
@@ -434,7 +456,13 @@ class PrimaryRole:
             del self._departed_members[ack.member]
         peer.applied_seq = max(peer.applied_seq, ack.applied_seq)
         self._consider_successor(ack)
-        self._start_join_if_ready(ack.member, now.boot_us)
+        self._on_progress(ack.member, now)
+
+    def _on_progress(self, member: Member, now: ClockReading) -> None:
+        self.peers[member].heard_us = now.boot_us
+        if self.shortage_since_us is not None:
+            self._update_shortage(now)
+        self._start_join_if_ready(member, now.boot_us)
         self._advance_commit_point(now)
 
     def _record_ack(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
@@ -529,7 +557,7 @@ class PrimaryRole:
         self._departed_members[member] = self._beacons.stamp
         self._swap_sent_us = LONG_AGO_US  # the next request is no repetition, so it need not wait
 
-    # -- the in-sync set (R3, R4)
+    # -- the in-sync set (R3, R4, R20)
 
     def _start_join_if_ready(self, member: Member, now_us: int) -> None:
         """Start adding the backup `member` to the in-sync set, if it is responsive and nearly caught up (R4).
@@ -539,7 +567,9 @@ class PrimaryRole:
         """
         node = self.node
         assert node.register is not None
-        if self.pending is not None or not self.opened or member in node.register.in_sync:
+        if self.pending is not None or member in node.register.in_sync:
+            return
+        if not self.opened and self.shortage_since_us is None:  # in a shortage, the first commit needs a new member
             return
         durable_seq = self.peers[member].durable_seq
         batches_behind = sum(1 for in_flight in self.flights if in_flight.batch.last_seq > durable_seq)
@@ -552,7 +582,8 @@ class PrimaryRole:
             return
         self.pending = member
         self._join_target_seq = node.chain.head.seq
-        self._proposal_write_serial = node.persist_proposal(sorted_members(*self.required_members), now_us)
+        proposed_members = add_member(node.register.in_sync, member)
+        self._proposal_write_serial = node.persist_proposal(sorted_members(*proposed_members), now_us)
 
     def _request_in_sync_change(self, now_us: int) -> None:
         """Ask the witness to remove slow backups from the in-sync set (R3), or add one that has caught up (R4).
@@ -564,21 +595,44 @@ class PrimaryRole:
         assert node.register is not None
         if now_us - self._swap_sent_us < 2 * node.timing.beacon_us:
             return
-        if late_members := self._find_late_members(now_us):
+        in_sync, late_members = set(node.register.in_sync), self._find_late_members(now_us)
+        remaining_members = remove_members(in_sync, late_members, node.min_copies)
+        if remaining_members != in_sync or self.pending in late_members:
             # If only the joining backup is late, the set stays the same, and the new epoch cancels the join (R4).
-            self._request_swap(set(node.register.in_sync) - late_members, now_us)
-        elif self._may_grow():
-            self._request_swap(self.required_members, now_us)
+            self._request_swap(remaining_members, now_us)
+        elif self.pending is not None and self._may_grow(self.pending):
+            # The new member may replace late ones that `min_copies` has kept so far.
+            self._request_swap(remove_members(add_member(in_sync, self.pending), late_members, node.min_copies), now_us)
+        elif late_members and self.has_excluded_backup:
+            self._request_swap(in_sync, now_us)
+
+    def _update_shortage(self, now: ClockReading) -> None:
+        """Start or stop refusing requests, depending on whether `min_copies` in-sync members respond (R20)."""
+        node, now_us = self.node, now.boot_us
+        if node.min_copies == 1:
+            return
+        assert node.register is not None
+        backups = set(node.register.in_sync) - self._find_late_members(now_us) - {node.me}
+        if self.shortage_since_us is None:
+            if 1 + len(backups) < node.min_copies:
+                self.shortage_since_us = now_us
+            return
+        # A new epoch or a pause restarts the timeouts of dead backups too, so only an acknowledgement ends a shortage.
+        heard = {member for member, peer in self.peers.items() if now_us - peer.heard_us <= node.timing.shrink_us}
+        if 1 + len(backups & heard) >= node.min_copies:
+            self._schedule_deadline_extension(self._stall_duration_us(now_us), now)
+            self.shortage_since_us = None
+            # Log the extension at once, because a successor would not know of the shortage.
+            if self._pending_extension_us and self.open_batch is None:
+                self._start_batch(now)
 
     def _find_late_members(self, now_us: int) -> set[Member]:
         departed_members = self._replaced_members | self._departed_members.keys()
         backups = self.required_members - {self.node.me}
         return {member for member in backups if member in departed_members or self._is_ack_overdue(member, now_us)}
 
-    def _may_grow(self) -> bool:
-        if self.pending is None:
-            return False
-        return self._is_caught_up(self.pending) and self.node.is_durable(self._proposal_write_serial)
+    def _may_grow(self, member: Member) -> bool:
+        return self._is_caught_up(member) and self.node.is_durable(self._proposal_write_serial)
 
     def _request_swap(self, in_sync: set[Member], now_us: int) -> None:
         self._swap_sent_us = now_us
@@ -597,8 +651,10 @@ class PrimaryRole:
 
     def _is_caught_up(self, member: Member) -> bool:
         peer = self.peers[member]
-        # The events must be applied too, or a takeover would have to wait for a long replay.
-        return peer.durable_seq >= self._join_target_seq and peer.applied_seq >= self._join_target_seq
+        # The events must be applied too, or a takeover would have to wait for a long replay. A backup applies only
+        # committed events, and in a shortage the others cannot commit before it has joined.
+        applied_target_seq = self._join_target_seq if self.shortage_since_us is None else self.node.commit_seq
+        return peer.durable_seq >= self._join_target_seq and peer.applied_seq >= applied_target_seq
 
     def on_register(self, register: Register, now: ClockReading) -> None:
         """Start the next epoch after the witness accepted this primary's membership change (R6b).
@@ -607,7 +663,7 @@ class PrimaryRole:
         """
         node = self.node
         assert node.register is not None and register.author == node.life and register.epoch == node.epoch + 1
-        cause = "grow" if set(register.in_sync) > set(node.register.in_sync) else "shrink"
+        cause = "grow" if set(register.in_sync) - set(node.register.in_sync) else "shrink"
         if self.open_batch is not None and not self.open_batch.entries:
             self.open_batch = None
         has_open_batch = self.open_batch is not None
@@ -623,6 +679,7 @@ class PrimaryRole:
         # Acknowledgements count only in the epoch in which they were given (R1, R7).
         self.peers = {}
         self._replaced_members = set()
+        self.has_excluded_backup = False
         # A backup may have stopped while the swap for this epoch was under way, and must still be removed (R12).
         for member in self._departed_members.keys() - set(node.register.in_sync):
             del self._departed_members[member]
@@ -662,12 +719,14 @@ class PrimaryRole:
             self._start_batch(now)
 
     def _stall_duration_us(self, now_us: int) -> int:
-        """Return how long service has been interrupted by a slow commit or by a pause of this process, in µs.
+        """Return how long service has been interrupted by a slow commit, a pause or a shortage of copies, in µs.
 
         Deadlines are postponed by this amount, so time for which they were already postponed is left out. An
         interruption within the `stall` timeout counts as 0.
         """
         stalled_since_us = min(self._last_tick_us, self.flights[0].sealed_us if self.flights else now_us)
+        if self.shortage_since_us is not None:
+            stalled_since_us = min(stalled_since_us, self.shortage_since_us)
         stalled_us = now_us - max(stalled_since_us, self._last_extension_at_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
@@ -715,11 +774,12 @@ class PrimaryRole:
         timer events at the start of its next batch anyway, and a separate batch would only delay requests.
         """
         is_idle = self.opened and self.open_batch is None and not self.flights
-        return is_idle and not self.leaves and not self._stall_duration_us(now_us)
+        return is_idle and not self.leaves and self.shortage_since_us is None and not self._stall_duration_us(now_us)
 
     def tick(self, now: ClockReading) -> None:
         """Run timed work: expiries, beacons and changes of the in-sync set."""
         self._detect_pause(now)
+        self._update_shortage(now)
         self._step_clock_if_behind(now)
         if self._is_expiry_due(now):
             self._start_batch(now)

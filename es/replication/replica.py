@@ -29,6 +29,7 @@ from es.replication.clock_reading import LONG_AGO_US, ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import Effect, Halt, Refusal, RoleChanged
 from es.replication.fold import Fold
+from es.replication.in_sync_set import members_to_claim
 from es.replication.messages import (
     Ack,
     Batches,
@@ -67,6 +68,7 @@ COPY_MISSING: Final = (
     "requests cannot commit: neither server {nodes} nor the witness responds; "
     "check the witness and its disk, and start any process that is down"
 )
+TOO_FEW_COPIES: Final = "min_copies is {min_copies}, but fewer servers are in sync and responding; start the others"
 
 
 class PromotionAttempt(NamedTuple):
@@ -94,9 +96,10 @@ class Replica:
         timing: Timing,
         now: ClockReading,
         begin: Callable[[], Fold] | None = None,
+        min_copies: int = 1,
     ) -> None:
         """Start in the backup role. `begin` returns the initial application state, such as a restored snapshot."""
-        self.node = DataNode(log, machines, timing, now, begin)
+        self.node = DataNode(log, machines, timing, now, begin, min_copies)
         self.role = Role.FOLLOWING
         self.leading: PrimaryRole | None = None
         """The state of the primary role, or None in another role."""
@@ -126,6 +129,12 @@ class Replica:
     def active(self) -> bool:
         """Whether this node is serving requests: it is primary and its first batch has committed."""
         return self.role is Role.LEADING
+
+    @property
+    def lacks_copies(self) -> bool:
+        """Whether this is a primary that refuses requests because of `min_copies` (R20)."""
+        primary_role = self.leading  # read once, because the status thread calls this too
+        return primary_role is not None and primary_role.shortage_since_us is not None
 
     @property
     def last_promotion_attempt(self) -> PromotionAttempt:
@@ -173,9 +182,11 @@ class Replica:
     def commit_wait_us(self, now: ClockReading) -> int:
         """Return how long the oldest uncommitted batch has waited, or 0 if there is none or this is a backup.
 
-        This method may be called from any thread.
+        While `lacks_copies`, return how long requests have been refused. This method may be called from any thread.
         """
         primary_role = self.leading
+        if primary_role is not None and (since_us := primary_role.shortage_since_us) is not None:
+            return max(0, now.boot_us - since_us)
         try:
             return 0 if primary_role is None else max(0, now.boot_us - primary_role.flights[0].sealed_us)
         except IndexError:  # testing for an empty queue first would race with the event loop's thread
@@ -187,6 +198,8 @@ class Replica:
         A node is blocked if it is a backup without a live primary, or a primary that cannot commit.
         """
         node, backup_role = self.node, self.following
+        if self.lacks_copies:
+            return TOO_FEW_COPIES.format(min_copies=node.min_copies)
         if self.leading is not None:
             return self._blocked_commit_reason(now)
         if backup_role is None:  # halted, or elected and still applying its log
@@ -397,6 +410,8 @@ class Replica:
             case Outdated():
                 self.node.count_ignored("outdated")
                 self._on_epoch_hint(message.epoch, now)
+                if self.leading is not None and message.epoch == self.node.epoch:
+                    self.leading.has_excluded_backup = True
             case Leaving():
                 self._on_leaving(message, sender, now)
             case Granted():
@@ -474,8 +489,8 @@ class Replica:
             return
         if register.epoch < node.promised:
             node.count_ignored("stale epoch")
-            if register.epoch < node.epoch:  # an epoch that was only promised may never begin, so it is not reported
-                node.send_to_peer(sender, Outdated(node.cluster_id, node.epoch))
+            # A promised epoch may never begin, so the reply names the current one, which its primary can end (R20).
+            node.send_to_peer(sender, Outdated(node.cluster_id, node.epoch))
             return
         if register.epoch > node.epoch and register.witness_generation < node.witness_generation:
             node.count_ignored("replaced witness")  # the rebuilt register may have the same epoch (R19)
@@ -555,7 +570,7 @@ class Replica:
 
         While it waits, it sends no heartbeats to the witness, so that the witness allows the takeover. If no server
         takes over within the failover timeout (`grace`), this node stops waiting and may become primary again. A node
-        that is shutting down keeps waiting: becoming primary would make it the only in-sync server just before it
+        that is shutting down keeps waiting: becoming primary could make it the only in-sync server just before it
         exits, and no other server could then take over.
         """
         node, backup_role = self.node, self.following
@@ -733,9 +748,11 @@ class Replica:
         epoch advances.
         """
         node = self.node
+        assert node.register is not None
         if now_us - self._claim_sent_us >= 2 * node.timing.beacon_us:
             self._claim_sent_us = now_us
-            node.request_register_swap(node.me, sorted_members(node.me))
+            in_sync = members_to_claim(node.register, node.me, node.min_copies)
+            node.request_register_swap(node.me, sorted_members(*in_sync))
 
     def _become_primary(self, now: ClockReading) -> None:
         """Start acting as primary once the whole local log, including uncommitted batches, has been applied (R5)."""

@@ -251,7 +251,9 @@ class Witness:
             return self._ignore("swap for another primary")
         if swap.primary not in swap.in_sync:
             return self._ignore("swap without its primary in sync")
-        if any(member.node not in self.names for member in swap.in_sync):
+        # A claim may keep a server that was deleted from the configuration. The new primary then removes it (R3).
+        added_members = set(swap.in_sync) - set(register.in_sync)
+        if any(member.node not in self.names for member in (swap.primary, *added_members)):
             return self._ignore("swap that counts in a stranger")
         if not 0 <= now_us - swap.said_us < self.timing.grace_us:
             return self._ignore("swap that waited")

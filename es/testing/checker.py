@@ -30,7 +30,7 @@ from es.testing.disk import CorruptibleLog, SimulatedDisk
 
 
 class InvariantViolation(AssertionError):
-    """An invariant was violated. `name` identifies it: I1 to I9, a rule number or a label such as `liveness`."""
+    """An invariant was violated. `name` identifies it: I1 to I10, a rule number or a label such as `liveness`."""
 
     def __init__(self, name: str, what: str) -> None:
         super().__init__(f"{name}: {what}")

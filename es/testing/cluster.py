@@ -151,6 +151,7 @@ class SimulatedCluster(SimulatedWorld):
         self.machines = machines
         self.load = load
         self.checker = InvariantChecker()
+        self.min_copies = faults.min_copies
         self.lease_servers = set(faults.lease_servers)
         """The servers that behave like release 0.4.0 from their next start."""
         self._read_arrivals: dict[int, tuple[ClientAnswer, int]] = {}
@@ -305,7 +306,9 @@ class SimulatedCluster(SimulatedWorld):
         node.promised = -1
         node.disk.free_us = self.now_us
         replica_class = LeaseReplica if node.name in self.lease_servers else Replica
-        node.replica = replica_class(node.log, self.machines(), self.timing, self.clock(node.name))
+        node.replica = replica_class(
+            node.log, self.machines(), self.timing, self.clock(node.name), None, self.min_copies
+        )
         node.heard = set()
         self._tick_and_reschedule(node, node.lives)
 
@@ -468,6 +471,9 @@ class SimulatedCluster(SimulatedWorld):
             self.rebuilding.on_commit([other.disk for other in self.nodes.values()], effect.batch)
         reported_batch = effect.batch or replica.node.chain.batch_at(replica.node.commit_seq)
         if reported_batch is not None:
+            stored = sum(server.disk.has_reported_durable(reported_batch, True) for server in self.nodes.values())
+            if stored < replica.node.min_copies:
+                raise InvariantViolation("I10", f"{node.name} confirmed a result that only {stored} disks had stored")
             copies_required = len(register.in_sync) if effect.batch is not None else 1
             holders = sum(
                 server.disk.has_reported_durable(reported_batch, server.member not in node.heard)

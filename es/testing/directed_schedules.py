@@ -567,6 +567,13 @@ DIRECTED: dict[str, str] = {
 > restart b
 > run 1000
 """,
+    "shrink below min_copies": """
+> min_copies 2
+> run 1000
+> crash b
+> credit x 5 at a
+> run 1000
+""",
     **TAKEOVER_SCHEDULES,
     **REPLACEMENT_SCHEDULES,
 }

@@ -391,13 +391,13 @@ class FaultInjector:
         return FOREVER_US
 
     def _bring_back_if_needed(self, name: str) -> None:
-        """Restart a node that was meant to stay down, if the other server is no longer in sync.
+        """Restart a node that was meant to stay down, if `min_copies` needs it or the other server is out of sync.
 
-        The other server cannot become primary, so the cluster would otherwise never recover. It can drop out of sync
-        through disk corruption, or through a delayed membership change at the witness.
+        The cluster would otherwise never recover. The other server can drop out of sync through disk corruption, or
+        through a delayed membership change at the witness.
         """
         cluster = self.cluster
-        if cluster.nodes[PEER[name]].member not in cluster.register.in_sync:
+        if cluster.min_copies > 1 or cluster.nodes[PEER[name]].member not in cluster.register.in_sync:
             cluster.bring_back(name)
         elif not self.stopped:
             cluster.call_later(NEEDED_AFTER_US, self._bring_back_if_needed, name)

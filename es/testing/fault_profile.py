@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 RATES = ("loss", "duplication", "slow", "fsync_stall")
@@ -52,6 +52,8 @@ class FaultProfile:
     """Mean interval between signals, mostly false, that the primary's process has ended (R5). 0 disables them."""
     lease_servers: tuple[str, ...] = ()
     """The servers that read under a lease, as release 0.4.0 does."""
+    min_copies: int = field(default=1, compare=False)
+    """The servers' setting (R20). It is no fault, so a profile can equal `CALM` with any value."""
 
     @property
     def kinds(self) -> tuple[str, ...]:

@@ -527,7 +527,7 @@ class FaultyCluster(SimulatedCluster):
     def _handle_role_change(self, node: SimulatedNode, change: RoleChanged) -> None:
         super()._handle_role_change(node, change)
         # Clients seldom find a new primary before its first commit, when its commit point may still be outdated (R7).
-        if change.after is Role.OPENING and self.faults is not CALM:
+        if change.after is Role.OPENING and self.faults != CALM:
             self.call_later(0, self.probe_reads, node.name)
 
     def _send_probe_reads(self, node: SimulatedNode, waiter: Any) -> None:

@@ -1,6 +1,7 @@
 """Run hand-written scenario scripts against a simulated cluster and record a trace.
 
     > application rooms     select the application (default: ledger); must come first
+    > servers a b c         name the servers (default: a b); like `min_copies 2`, it must precede other commands
     > credit x 5 at a       send a ledger credit to node a; `total at a` reads the total
     > probe a               read a's state and position; the answers are checked, but not traced
     > run 500               advance 500 ms; no trace lines means that nothing notable happened
@@ -37,6 +38,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple, Protocol
 
 from es.codec import GENESIS_HASH
@@ -164,7 +166,7 @@ class ScriptedClient:
 class ScriptedCluster(ReplaceableWitnessCluster):
     """A cluster without random faults that can hold back messages and traces the witness's refusals."""
 
-    def __init__(self, vocabulary: ScriptVocabulary) -> None:
+    def __init__(self, vocabulary: ScriptVocabulary, servers: Sequence[str] = "ab", min_copies: int = 1) -> None:
         self.client = ScriptedClient(vocabulary)
         self.held: list[HeldMessage] = []
         self.holding: set[tuple[str, str, str]] = set()
@@ -172,7 +174,8 @@ class ScriptedCluster(ReplaceableWitnessCluster):
         self.lines: list[str] = []
         self.refusals: set[str] = set()
         self.stored_registers: dict[int, Register] = {}
-        super().__init__(SEED, lambda: [vocabulary.machine()], self.client, Timing(), CALM)
+        profile = replace(CALM, min_copies=min_copies)
+        super().__init__(SEED, lambda: [vocabulary.machine()], self.client, Timing(), profile, servers)
 
     def add_trace_line(self, what: str) -> None:
         self.lines.append(what)
@@ -264,7 +267,7 @@ def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> s
     The script may name the application whose commands it uses; the default is the first one supplied. Raise
     `InvariantViolation` if an invariant is broken and `ValueError` for an unknown command.
     """
-    vocabulary = vocabularies[0]
+    vocabulary, servers, min_copies = vocabularies[0], ["a", "b"], 1
     cluster: ScriptedCluster | None = None
     transcript: list[str] = []
     for line in script.splitlines():
@@ -275,11 +278,15 @@ def play(script: str, vocabularies: Sequence[ScriptVocabulary] = (LEDGER,)) -> s
             transcript.append(line)
             if cluster is None and words[:1] == ["application"]:
                 vocabulary = _find_vocabulary(" ".join(words[1:]), vocabularies)
-                continue
-            cluster = cluster or ScriptedCluster(vocabulary)
-            _run_command(cluster, words)
-            transcript += cluster.lines
-            cluster.lines = []
+            elif cluster is None and words[:1] == ["servers"]:
+                servers = words[1:]
+            elif cluster is None and words[:1] == ["min_copies"]:
+                min_copies = int(words[1])
+            else:
+                cluster = cluster or ScriptedCluster(vocabulary, servers, min_copies)
+                _run_command(cluster, words)
+                transcript += cluster.lines
+                cluster.lines = []
     if cluster is not None:
         _heal_and_check(cluster)
     return "\n".join(transcript) + "\n"

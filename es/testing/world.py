@@ -72,7 +72,7 @@ class SimulatedWorld:
         self.seed = seed
         self.random = random.Random(seed)
         self.faults = faults
-        self._are_clocks_skewed = faults is not CALM
+        self._are_clocks_skewed = faults != CALM
         self.now_us = 0
         self._clocks: dict[str, SimulatedClock] = {}
         self.counts: Counter[str] = Counter()

@@ -16,15 +16,15 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "reply before replication": SeededSchedule(LEDGER, 0),
     "commit before the own fsync": SeededSchedule(ROOMS, 0),
     "joining early": SeededSchedule(LEDGER, 1),
-    "pending not required": SeededSchedule(LEDGER, 9),
+    "pending not required": SeededSchedule(LEDGER, 5),
     "pending given up without asking": "pending given up without asking",
-    "compare-and-swap without compare": SeededSchedule(LEDGER, 3),
-    "promotion from outside in_sync": SeededSchedule(ROOMS, 1),
+    "compare-and-swap without compare": SeededSchedule(LEDGER, 19),
+    "promotion from outside in_sync": SeededSchedule(ROOMS, 3),
     "late promise": "late promise",
     "promise not stored": "promise not stored",
     "resumed epoch": SeededSchedule(LEDGER, 0),
     "swap of an earlier life": "swap of an earlier life",
-    "stale pending reply": SeededSchedule(LEDGER, 9),
+    "stale pending reply": SeededSchedule(LEDGER, 5),
     "copies assumed": SeededSchedule(LEDGER, 0),
     "early duplicate answer": SeededSchedule(LEDGER, 0),
     "read without a lease": SeededSchedule(LEDGER, 0),
@@ -40,7 +40,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "hash not checked": SeededSchedule(LEDGER, 5),
     "forgetful disk mended": SeededSchedule(ROOMS, 4),
     "acknowledgement of any epoch": "acknowledgement of any epoch",
-    "late repair answer": SeededSchedule(LEDGER, 3),
+    "late repair answer": SeededSchedule(LEDGER, 15),
     "cut batch read from the log": "cut batch read from the log",
     "write counted beyond a cut": "write counted beyond a cut",
     "partial batch applied": SeededSchedule(ROOMS, 0),
@@ -97,6 +97,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "programs saved last": SeededSchedule(FACULTIES, 523),
     "expiry pushed to the oldest": SeededSchedule(FACULTIES, 56),
     "refusal of one attempt believed": SeededSchedule(FACULTIES, 5),
+    "shrink below min_copies": "shrink below min_copies",
     "replaced disk counted": "replaced disk counted",
 }
 """A seed that detects each mutant, or a directed schedule if no low seed does."""
@@ -159,5 +160,5 @@ REGRESSIONS: tuple[Regression, ...] = (
     ),
 )
 
-COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 9, 182))
+COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 9, 10, 182))
 """Together these schedules cover every role transition and every kind of fault."""

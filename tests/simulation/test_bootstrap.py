@@ -83,15 +83,18 @@ def join_again(seed):
     for name in kept:
         if name != "witness" and rng.random() < 0.7:
             cluster.crash_and_keep_down(name)  # a server that is down cannot contradict anyone
+    last_batch = cluster.checker.committed[cluster.checker.committed_seq]
     for name in machines[len(kept) :]:
         if name == "witness":
             cluster.join_witness()
         else:
             cluster.join_server(name)
+        # One server can copy the log before the last original disk is wiped.
+        is_log_lost = not any(node.log.holds(last_batch) for node in cluster.nodes.values())
         cluster.run_for(rng.choice((0, 20_000, 500_000)))
     cluster.run_for(1_500_000)
     assert cluster.is_witness_empty == ("witness" not in kept)
-    if kept == ["witness"]:
+    if is_log_lost:
         assert cluster.serving_primaries() == []
     return kept
 

@@ -13,8 +13,9 @@ from tests.simulation.three_servers import SERVERS, WITHIN_US, Schedule
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 10))])
-def test_no_request_is_lost_or_duplicated_with_three_servers(seed: int) -> None:
-    schedule = Schedule(seed)
+@pytest.mark.parametrize("min_copies", [1, 2])
+def test_no_request_is_lost_or_duplicated_with_three_servers(seed: int, min_copies: int) -> None:
+    schedule = Schedule(seed, min_copies=min_copies)
     schedule.run()
     assert schedule.cluster.actions["commit"]
 

@@ -1,6 +1,6 @@
 """Run three servers under load while one, two or all of them fail, and check every invariant and the model.
 
-The fault injector of `aulario sim` is built for two servers. With three, one healthy server is enough.
+The fault injector of `aulario sim` is built for two servers. With three, `min_copies` healthy servers are enough.
 """
 
 from __future__ import annotations
@@ -8,6 +8,7 @@ from __future__ import annotations
 import random
 import time
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Final
 
 from es.replication.effects import WITNESS
@@ -33,12 +34,11 @@ class ValidatedCluster(TraceValidator, ReplaceableWitnessCluster):
 class Schedule:
     """One seed's cluster, its load and its faults."""
 
-    def __init__(self, seed: int, *, replaces_witness: bool = False) -> None:
+    def __init__(self, seed: int, *, replaces_witness: bool = False, min_copies: int = 1) -> None:
         self._rng = random.Random(seed)
         self._load = WitnessReplacementLoad(seed) if replaces_witness else LedgerLoad(seed)
-        self.cluster = ValidatedCluster(
-            seed, lambda: [Ledger()], self._load, Timing(), FaultProfile.randomized(seed), SERVERS
-        )
+        profile = replace(FaultProfile.randomized(seed), min_copies=min_copies)
+        self.cluster = ValidatedCluster(seed, lambda: [Ledger()], self._load, Timing(), profile, SERVERS)
         self._faults: Mapping[str, Callable[[str, int], None]] = {
             "crash": self._crash,
             "freeze": self.cluster.pause,
@@ -104,19 +104,22 @@ class Schedule:
             self.cluster.signal_gone(name, observer)
 
     def _wipe(self, name: str, duration_us: int) -> None:
-        """Wipe a server's disk, but only if the server is not in sync."""
-        if self.cluster.nodes[name].member not in self.cluster.register.in_sync:
+        """Wipe a server's disk if it is out of sync, or if `min_copies` promises to survive its loss."""
+        cluster = self.cluster
+        is_first_loss = all(node.member in cluster.register.in_sync for node in cluster.nodes.values())
+        if cluster.nodes[name].member not in cluster.register.in_sync or (cluster.min_copies > 1 and is_first_loss):
             self._crash(name, duration_us)
             self.cluster.wipe(name)
 
 
 def schedules(count: int, seed: int) -> RunSeriesSummary:
-    """Run `count` schedules, starting at `seed`. Those with odd seeds also replace the witness."""
+    """Run `count` schedules, starting at `seed`. Odd seeds also replace the witness, and `min_copies` varies."""
     began_s = time.monotonic()
     failures = []
     for schedule_seed in range(seed, seed + count):
         try:
-            Schedule(schedule_seed, replaces_witness=schedule_seed % 2 == 1).run()
+            min_copies = (1, 2, 1, 2, 3)[schedule_seed % 5]
+            Schedule(schedule_seed, replaces_witness=schedule_seed % 2 == 1, min_copies=min_copies).run()
         except Exception as error:  # noqa: BLE001 - whatever a schedule raises is what it found
             failures.append(
                 CheckFailure(f"{type(error).__name__}: {error}", replay("simulation.three_servers", 1, schedule_seed))

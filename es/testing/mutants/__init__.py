@@ -408,6 +408,11 @@ MUTANTS: dict[str, Mutant] = {
         "a primary commits before the register that allows it is on its own disk",
         ((DataNode, "register_is_durable", True),),
     ),
+    "shrink below min_copies": Mutant(
+        "R20",
+        "a primary removes a backup although too few would remain",
+        ((primary, "remove_members", lambda in_sync, removed, _min_copies: in_sync - removed),),
+    ),
     "no start barrier": Mutant(
         "R5",
         "reads are answered before the epoch's first batch has committed",

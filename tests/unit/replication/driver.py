@@ -56,7 +56,12 @@ class Driver:
     """A replica under test, node `a` by default. Its effects accumulate in `effects` until `clear`."""
 
     def __init__(
-        self, me: Member = A, log: MemoryLog | None = None, now_us: int = BOOT_US, machines: Sequence[Machine] = ()
+        self,
+        me: Member = A,
+        log: MemoryLog | None = None,
+        now_us: int = BOOT_US,
+        machines: Sequence[Machine] = (),
+        min_copies: int = 1,
     ) -> None:
         self.me = me
         self.log = log or MemoryLog(NodeIdentity(CLUSTER, me.node, me.incarnation))
@@ -65,7 +70,7 @@ class Driver:
         self.effects: list[Effect] = []
         self.last_stamp = 0
         self.writes: deque[PersistWrite] = deque()
-        self.replica = Replica(self.log, machines or [Ledger()], TIMING, self.now)
+        self.replica = Replica(self.log, machines or [Ledger()], TIMING, self.now, None, min_copies)
 
     @property
     def now(self) -> ClockReading:
