@@ -75,7 +75,7 @@ groups:
           severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} has committed nothing for {{ $value | humanizeDuration }}"
-          description: "The primary is waiting for a missing copy and cannot continue alone without the witness."
+          description: "The primary is waiting for a missing copy: the witness is down too, or min_copies requires it."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#nothingcommits"
 
       - alert: LagHigh

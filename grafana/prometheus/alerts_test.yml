@@ -231,7 +231,7 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "The primary is waiting for a missing copy and cannot continue alone without the witness."
+              description: "The primary is waiting for a missing copy: the witness is down too, or min_copies requires it."
               runbook_url: "docs/operate/troubleshooting.md#nothingcommits"
               summary: "Cluster c has committed nothing for 35s"
   - name: "NothingCommits: a deposed primary that cannot hear of it stops nobody"

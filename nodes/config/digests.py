@@ -35,6 +35,7 @@ def server_digests(config: ClusterConfig) -> dict[str, str]:
     return process_digests(config) | hash_settings(
         {
             "preferred": config.preferred,
+            "min_copies": config.min_copies,
             "term": config.term,
             "terms": config.terms and sorted(config.terms),
             "dates": dict(config.dates),

@@ -143,6 +143,7 @@ _PROFILE_KEYS = tuple(
 _UNKNOWN_TO_OLDER_RELEASES = (
     f'application = "{ROOMS}"',
     "catalog_reserves_rooms = true",
+    "min_copies = 1",
     "one_round_trip = false",
     "public_timetable = false",
 )
@@ -396,6 +397,7 @@ def _build_cluster_config(layers: list[_ConfigLayer], root: Path, names: Mapping
         servers=servers,
         witness=_parse_witness(file.get("witness", {}), root, base_port),
         faculties=faculties,
+        min_copies=scalars.get("min_copies", 1),
         workers=scalars.get("workers", 2),
         workers_for=scalars.get("workers_for", "lbb"),
         catalog=None if catalog is None else root / catalog,

@@ -378,6 +378,12 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     ),
     "keys": ConfigKey(_check_path, _PATH, "directory of the key files"),
     "preferred": ConfigKey(_check_name, "name of a server", "the primary of a new cluster"),
+    "min_copies": ConfigKey(
+        _check_integer,
+        "1 to the number of servers",
+        "the primary [refuses requests](../operate/install.md#require-two-copies) unless this many servers can store "
+        "them; not with `[engine]`",
+    ),
     "workers": ConfigKey(
         _check_integer,
         f"1 to {WORKERS_MAX}",

@@ -167,7 +167,7 @@ class ReplicaMetrics(Collector):
         waiting_us = self._replica.commit_wait_us(read_clock())
         yield self._gauge(
             "rsm_commit_waiting_seconds",
-            "How long the primary's oldest uncommitted batch has waited; 0 if there is none.",
+            "How long the primary's oldest uncommitted batch has waited, or min_copies has been unmet; otherwise 0.",
             waiting_us / 1e6,
         )
         yield self._gauge("rsm_log_bytes", "Total size of the batches in the log.", self._get_log_bytes())

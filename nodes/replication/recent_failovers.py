@@ -50,7 +50,7 @@ class RecentFailovers:
             if not isinstance(started, events.EpochStarted) or started.cause != "failover":
                 continue
             promote_us = started.promote_ms * 1_000
-            if replica.leading is not None and batch.epoch == replica.node.epoch:
+            if replica.leading is not None and batch.epoch == replica.leading.first_epoch:
                 # The logged time ends when this batch was sealed, but clients also waited for its commit.
                 promote_us = now.boot_us - replica.last_promotion_attempt.began_us
             failover = _Failover(batch.epoch, started.primary, batch.ts_us, started.silence_ms * 1_000, promote_us)

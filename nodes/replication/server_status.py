@@ -71,6 +71,8 @@ class ServerStatus:
             "awaited_witness": node.awaited_witness,
             "lag": replica.lag_events,
             "waits_for": replica.blocked_reason(read_clock()),
+            "min_copies": node.min_copies,
+            "lacks_copies": replica.lacks_copies,
             "clock_skew_s": None if skew_us is None else round(skew_us / 1e6, 3),
             "signed": self._checkpoint_issuer.signed_seq,
             "state_digest": self._digest_manager.status,

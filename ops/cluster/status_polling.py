@@ -192,7 +192,7 @@ _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
     "clock_skew_s", "unreachable", "connected", "witness_generation", "awaited_witness", "format_level",
     "jobs", "lacks_time_zone", "current_term", "time_zone", "log_age_s", "room_list", "revoked_allowed_keys",
-    "pending_erasures",
+    "pending_erasures", "min_copies", "lacks_copies",
 )  # fmt: skip
 _TAKING_OVER = ("promising", "claiming", "opening")
 _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap", "jobs")
@@ -235,6 +235,8 @@ def why_cluster_not_ready(cluster_status: Plain) -> str | None:
             if server["waits_for"]
         ]
         return "; ".join([f"{len(active_servers)} active servers", *reasons])
+    if active_servers[0].get("lacks_copies"):  # its in-sync set may then name a server whose disk was lost
+        return f"{process_label(active_servers[0])}: {active_servers[0]['waits_for']}"
     missing_servers = sorted(
         {server["name"] for server in cluster_status["servers"]}
         - in_sync_server_names(cluster_status, active_servers[0])

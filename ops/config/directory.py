@@ -124,6 +124,7 @@ def prepare_cluster(
     directory: Path,
     *,
     servers: int | None = None,
+    min_copies: int | None = None,
     base_port: int | None = None,
     faculties: int | None = None,
     pattern: str | None = None,
@@ -168,6 +169,7 @@ def prepare_cluster(
             term=term_name_for_date(datetime.now(UTC).astimezone().date()),
             catalog=None if rooms is None else directory / ROOMS_FILE,
             servers=local_config.servers,
+            min_copies=min_copies or 1,
             witness=local_config.witness,
             faculties=local_config.faculties,
             base_port=local_config.base_port,
@@ -180,6 +182,8 @@ def prepare_cluster(
     if servers not in (None, len(config.servers)):
         reason = f"the cluster has {len(config.servers)} servers, not {servers}: see its [[servers]] tables"
         raise ConfigError("", f"{path}: {reason}")
+    if min_copies not in (None, config.min_copies):
+        raise ConfigError("", f"{path}: min_copies is {config.min_copies}, not {min_copies}; edit that setting instead")
     config = _apply_command_options(config, directory, base_port, faculties, pattern)
     if one_round_trip:
         return config

@@ -5,8 +5,8 @@ activation, a client of the earlier release asks for rooms. In the end both logs
 that any client saw, and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade,
 and no alert may fire. One release also starts a dated term, which uses the new features afterwards
 (tests.prove.upgraded_term). Release 0.3.0 must agree with the new state digests, and read the log until the
-activation. So must 0.5.0, and 0.4.0, whose servers are also killed after each step. tests/links/test_upgrade.py covers
-the web interface's users.
+activation. So must later ones. The servers of 0.4.0, and clusters of more than two, are also killed after each step.
+tests/links/test_upgrade.py covers the web interface's users.
 """
 
 from __future__ import annotations
@@ -22,6 +22,8 @@ from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
+
+import click
 
 from es.testing.checker import RequestSpan
 from nodes.config.cluster import ClusterConfig
@@ -51,7 +53,9 @@ RELEASE_WITH_DATES: Final = "850ba79a"
 FIRST_LEVEL_RELEASE: Final = "a17b8bdb"
 SECOND_LEVEL_RELEASE: Final = "79e729be"
 THIRD_LEVEL_RELEASE: Final = "5b08bbe0"
+FOURTH_LEVEL_RELEASE: Final = "39d2fd51"
 RELEASES: Final = (
+    FOURTH_LEVEL_RELEASE,
     THIRD_LEVEL_RELEASE,
     SECOND_LEVEL_RELEASE,
     FIRST_LEVEL_RELEASE,
@@ -71,33 +75,36 @@ LOAD_ALERTS: Final = frozenset({"LabsExhausted", "NotEnoughRooms"})
 """Alerts that the load causes with or without an upgrade: it fills its terms."""
 
 
-def upgrades(count: int, seed: int) -> RunSeriesSummary:
+def upgrades(count: int, seed: int, servers: int = 2) -> RunSeriesSummary:
     """Run `count` upgrades, cycling through the earlier releases."""
     began_s = time.monotonic()
     failures, details = [], {"seed": seed}
     for number in range(count):
         release = RELEASES[number % len(RELEASES)]
         with scratch_directory("upgrade") as scratch:
-            problems, figures = _upgrade(release, scratch.path, seed + number)
+            problems, figures = _upgrade(release, scratch.path, seed + number, servers)
             scratch.is_kept = bool(problems)
         failures += [
-            CheckFailure(f"from {release}: {problem}", replay(NAME, count, seed, scratch.path)) for problem in problems
+            CheckFailure(f"from {release}: {problem}", replay(f"{NAME} --servers {servers}", count, seed, scratch.path))
+            for problem in problems
         ]
         details |= {f"{release}: {name}": figure for name, figure in figures.items()}
     return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
-def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], Mapping[str, int]]:
+def _upgrade(release: str, directory_root: Path, seed: int, servers: int) -> tuple[list[str], Mapping[str, int]]:
     """Upgrade one cluster, and return its problems and figures."""
     old_release = extract_release(release, directory_root / "former")
     directory = directory_root / "cluster"
     base = find_free_base_port()
-    run_release(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
+    size = ("--servers", servers) if servers > 2 else ()  # the first releases lack the option
+    run_release(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES, *size)
     config = config_in_force(directory)
     # Earlier releases take a moment to notice new keys, and would count the load's first connections as refusals.
     ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(CLIENTS)))
     upgraded = {"prometheus"}
-    is_watched = shutil.which("prometheus") is not None and release != SECOND_LEVEL_RELEASE  # kills raise alerts
+    has_kills = release == SECOND_LEVEL_RELEASE or servers > 2
+    is_watched = shutil.which("prometheus") is not None and not has_kills  # kills raise alerts
     old_launch = LaunchOptions(
         ("env", "-C", old_release["PYTHONPATH"]), old_release
     )  # a server finds its workers' module there
@@ -114,8 +121,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
-        has_levels = release in (FIRST_LEVEL_RELEASE, SECOND_LEVEL_RELEASE, THIRD_LEVEL_RELEASE)
-        has_kills = release == SECOND_LEVEL_RELEASE
+        has_levels = release in (FIRST_LEVEL_RELEASE, SECOND_LEVEL_RELEASE, THIRD_LEVEL_RELEASE, FOURTH_LEVEL_RELEASE)
         # A lighter load keeps the log short, so that the servers compare digests every few seconds.
         rest_ms = 100 if has_levels else 0
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed, rest_ms=rest_ms)
@@ -255,4 +261,5 @@ def run_release(release: Mapping[str, str], *arguments: object) -> str:
 
 
 if __name__ == "__main__":
-    start(command(NAME, upgrades, count=len(RELEASES), what="Upgrade clusters of earlier releases under load."))
+    proof = command(NAME, upgrades, count=len(RELEASES), what="Upgrade clusters of earlier releases under load.")
+    start(click.option("--servers", default=2, show_default=True, help="The number of servers.")(proof))

@@ -252,6 +252,7 @@ class ClusterConfig:
     engine       an external store for the log; if None, the servers replicate it and the witness picks the primary
     dates        the dates that terms get when they are opened, by term
     mail         the relay and the mailboxes for notices; None sends no mail
+    min_copies   how many servers must store a result before the primary confirms it
     logged       not part of the file; empty until `set_logged_settings` is called
     """
 
@@ -280,12 +281,18 @@ class ClusterConfig:
     dates: Mapping[str, TermDatesConfig] = field(default_factory=dict)
     logged: LoggedSettings = field(default=LoggedSettings(), compare=False)
     mail: MailConfig | None = None
+    min_copies: int = 1
 
     def __post_init__(self) -> None:
         if self.terms is not None and self.term not in self.terms:
             raise ConfigError("term", f"{self.term!r} is not listed in terms", ("terms",))
         if not SERVERS_MIN <= len(self.servers) <= MEMBERS_MAX:
             raise ConfigError("servers", f"must list {SERVERS_MIN} to {MEMBERS_MAX} servers, not {len(self.servers)}")
+        if not 1 <= self.min_copies <= len(self.servers):
+            limits = f"between 1 and the number of servers ({len(self.servers)})"
+            raise ConfigError("min_copies", f"must be {limits}, not {self.min_copies}")
+        if self.min_copies > 1 and self.engine is not None:
+            raise ConfigError("min_copies", "cannot be used with NATS; remove it, and set engine.replicas instead")
         if len(self.faculties) > FACULTIES_MAX:
             raise ConfigError("faculties", f"must list at most {FACULTIES_MAX} faculties, not {len(self.faculties)}")
         if not 1 <= self.workers <= WORKERS_MAX:

@@ -105,6 +105,7 @@ class Observations:
         self.witness_write_error = self._find_witness_write_error()
         self.is_witness_blocked = self.is_witness_empty or self.witness_write_error is not None
         self.primary = self._find_primary()
+        self.primary_lacking_copies = self._find_primary_lacking_copies()
         self.in_sync = self._find_in_sync_servers()
         self.blocking_backups = self._find_backups_blocking_commit()
         self.blocked_links = list(self._find_blocked_links())
@@ -176,6 +177,14 @@ class Observations:
         followed = {f"server-{process['follows']}" for process in self.processes.values() if process.get("follows")}
         return min((followed & self.servers.keys()) - self.answering_processes, default=None)
 
+    def _find_primary_lacking_copies(self) -> str | None:
+        """Return the newest primary if it refuses requests because of `min_copies`. It may not be active yet."""
+        newest_epoch = max(server["epoch"] or 0 for server in self.servers.values())
+        for label, server in self.servers.items():
+            if server.get("lacks_copies") and server["epoch"] == newest_epoch:
+                return label
+        return None
+
     def _find_in_sync_servers(self) -> set[str]:
         if self.witness is None:
             return {label for label, server in self.servers.items() if server["ready"]}
@@ -211,7 +220,8 @@ class Observations:
                 unreachable[f"server-{name}"] = endpoints
             # A web interface with a key is connected to the primary as soon as it receives a heartbeat.
             is_started_web = process.get("kind") == "web" and process["waits_for"] != WEB_STARTING
-            if is_started_web and process["key"] and not process["follows"] and self.primary:
+            is_unconnected_web = is_started_web and process["key"] and not process["follows"]
+            if is_unconnected_web and self.primary and not self.primary_lacking_copies:
                 unreachable[self.primary] = [self.servers[self.primary][port] for port in ("requests", "heartbeats")]
             for target, endpoints in unreachable.items():
                 if target in self.answering_processes:

@@ -68,6 +68,12 @@ def find_lost_log(cluster: Observations) -> Iterator[DetectedCause]:
         yield DetectedCause(Text("log_lost"), None, [Text("restore_directory")], explained_processes=cluster.servers)
 
 
+def find_too_few_copies(cluster: Observations) -> Iterator[DetectedCause]:
+    if (primary := cluster.primary_lacking_copies) is not None:
+        problem = Text("too_few_copies", process=primary, min_copies=cluster.servers[primary]["min_copies"])
+        yield DetectedCause(problem, None, [Text("restore_copies", process=primary)], explained_processes=[primary])
+
+
 def find_different_states(cluster: Observations) -> Iterator[DetectedCause]:
     if compare_state_digests(cluster.status["servers"])["agree"] is False:
         yield DetectedCause(Text("states_differ"), None, [Text("fix_application")])

@@ -30,6 +30,7 @@ CAUSE_FINDERS: Final = (
     replication_causes.find_failing_witness_disk,
     replication_causes.find_empty_witness,
     replication_causes.find_lost_log,
+    replication_causes.find_too_few_copies,
     replication_causes.find_different_states,
     replication_causes.find_waiting_servers,
     replication_causes.find_waiting_interfaces,
@@ -143,6 +144,8 @@ def _separate_causes_from_symptoms(cluster: Observations) -> tuple[list[Detected
 
 
 def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]:
+    if cluster.primary_lacking_copies:
+        return DOWN, Text("cannot_commit", primary=cluster.primary_lacking_copies)
     if cluster.primary is None:
         return DOWN, Text("no_primary")
     if cluster.blocking_backups:
@@ -153,6 +156,8 @@ def _find_verdict(cluster: Observations, *, has_fault: bool) -> tuple[str, Text]
         return HEALTHY, Text("healthy")
     if cluster.witness is not None and cluster.in_sync == {cluster.primary}:
         return AT_RISK, Text("one_copy", primary=cluster.primary)
+    if 1 < len(cluster.in_sync) == cluster.servers[cluster.primary].get("min_copies"):
+        return AT_RISK, Text("no_spare_copy", servers=", ".join(sorted(cluster.in_sync)))
     # The connections of a backup that does not answer the observer are unknown.
     if not cluster.can_fail_over and cluster.in_sync - {cluster.primary} <= cluster.answering_processes:
         return AT_RISK, Text("no_failover", primary=cluster.primary)

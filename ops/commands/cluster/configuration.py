@@ -55,6 +55,9 @@ from ops.text.output_formats import CSV, JSON, TABLE
 @click.option(
     "--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX), help="Number of servers in a new cluster (default: 2)."
 )
+@click.option(
+    "--min-copies", type=click.IntRange(1), help="Refuse requests unless this many servers can store them (default: 1)."
+)
 @click.option("--base-port", type=int, help="Use the 200 ports starting at this one instead of the default ports.")
 @click.option("--faculties", type=click.IntRange(0), help="Number of faculties (default: 10).")
 @click.option(
@@ -74,6 +77,7 @@ def init(
     nats_urls: tuple[str, ...],
     nats_credentials: Path | None,
     servers: int | None,
+    min_copies: int | None,
     base_port: int | None,
     faculties: int | None,
     pattern: str | None,
@@ -93,7 +97,7 @@ def init(
     Examples:
       aulario init --dir cluster
       aulario init --machine a=10.0.0.11 --machine b=10.0.0.12 --machine witness=10.0.0.13
-      aulario init --dir cluster --servers 3
+      aulario init --dir cluster --servers 3 --min-copies 2
       aulario init --dir lab --base-port 20000 --faculties 2
       aulario init --dir cluster --only b
       aulario init --dir cluster --systemd
@@ -105,6 +109,7 @@ def init(
         raise click.UsageError("--certificate requires --machine; otherwise set web.certificate in aulario.toml")
     options: dict[str, Any] = {
         "servers": servers,
+        "min_copies": min_copies,
         "base_port": base_port,
         "faculties": faculties,
         "pattern": pattern,

@@ -68,6 +68,8 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
 def _cluster_headline(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:
     """Return the headline that names the active server and the number of copies of each confirmation."""
     active_servers = [server for server in servers if server["active"]]
+    if any(server.get("lacks_copies") for server in active_servers or servers):
+        return translate.translate_html("system.too_few_copies")
     if len(active_servers) != 1:
         return translate.translate_html("system.nobody")
     name, leader = active_servers[0]["name"], follower.log.current_primary()

@@ -1,0 +1,115 @@
+"""`min_copies` with real processes: the setting, the refusals, the diagnosis and both ways to recover."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import time
+
+import pytest
+
+from ops.lab.scratch_directory import find_free_base_port
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from tests.process.running_cluster import aulario, cluster, metrics, wait_for
+
+
+def create_cluster(parent, servers=2):
+    directory = parent / "cluster"
+    options = "--servers", servers, "--min-copies", 2, "--faculties", 2, "--base-port", find_free_base_port()
+    process = aulario("init", "--dir", directory, *options)
+    assert process.returncode == 0, process.stderr
+    return directory
+
+
+def logged_in_sync_sets(directory):
+    events = map(json.loads, aulario("log", "export", "--dir", directory).stdout.splitlines())
+    return [event["body"]["in_sync"] for event in events if event["type"] == "EpochStarted"]
+
+
+def request(directory, program):
+    return aulario("request", "--dir", directory, "--faculty", 1, program, 1, 0, "-o", "json")
+
+
+def booked_copies(directory, program):
+    process = request(directory, program)
+    assert process.returncode == 0, process.stdout + process.stderr
+    return json.loads(process.stdout)["recibo"]["copias"]
+
+
+def causes(directory):
+    status = json.loads(aulario("status", "--dir", directory, "-o", "json").stdout)
+    return {cause["code"]: cause["message"] for cause in status["diagnosis"]["causes"]}
+
+
+@pytest.mark.parametrize("lost_role", ["primary", "backup"])
+def test_a_pair_refuses_requests_until_a_lost_disk_is_refilled(tmp_path, lost_role):
+    directory = create_cluster(tmp_path)
+    with cluster(directory, "--profile", "slow", pages=True) as running:
+        assert booked_copies(directory, "Historia") == 2
+        primary, backup = running.active(), running.passive()
+        assert primary["format_level"] == NEWEST_LEVEL
+        lost, survivor = (primary, backup) if lost_role == "primary" else (backup, primary)
+        killed_s = time.monotonic()
+        running.kill(lost["pid"])
+        shutil.rmtree(running.config.server(lost["name"]).data)
+        wait_for(lambda: running.server(survivor["name"])["lacks_copies"], "the first refusals")
+        noticed_s = time.monotonic()
+
+        refused = request(directory, "Biología")
+        assert refused.returncode == 3
+        assert "min_copies is 2" in refused.stdout + refused.stderr
+        wait_for(lambda: causes(directory).keys() - {"no_time_zone"} == {"process_down", "too_few_copies"}, "causes")
+        least_s = time.monotonic() - noticed_s
+        assert (
+            least_s
+            <= metrics(survivor["http"])[f'rsm_commit_waiting_seconds{{node="{survivor["name"]}"}}']
+            <= (time.monotonic() - killed_s)
+        )
+
+        assert aulario("init", "--only", lost["name"], "--dir", directory).returncode == 0
+        running.start_process("server", lost["name"])
+        running.wait_ready()
+        assert booked_copies(directory, "Química") == 2
+        bookings = aulario("allocations", "--dir", directory).stdout
+        assert "Historia" in bookings
+        assert "Biología" not in bookings
+    assert {len(servers) for servers in logged_in_sync_sets(directory)} == {2}
+
+
+def test_lowering_the_setting_lets_the_survivor_continue_alone(tmp_path):
+    directory = create_cluster(tmp_path)
+    with cluster(directory, "--profile", "slow") as running:
+        primary, backup = running.active(), running.passive()
+        lowered = directory / "lowered.toml"
+        settings = aulario("config", "show", "--running", "--dir", directory).stdout
+        lowered.write_text(settings.replace("min_copies = 2", "min_copies = 1"))
+        for server in (primary, backup):
+            running.kill(server["pid"])
+        running.start_process("server", backup["name"], "--config", lowered)
+        running.active()
+        assert booked_copies(directory, "Historia") == 1
+
+        running.start_process("server", primary["name"])
+        wait_for(lambda: "min_copies" in causes(directory).get("settings_differ", ""), "a report of the difference")
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--min-copies 3", "between 1 and the number of servers (2), not 3"),
+        ("--min-copies 2 --machine a=127.0.0.2 --machine b=127.0.0.3 --nats nats://127.0.0.1:4222", "with NATS"),
+    ],
+)
+def test_init_refuses_an_impossible_setting(tmp_path, options, message):
+    process = aulario("init", "--dir", tmp_path / "cluster", *options.split())
+    assert process.returncode == 2
+    assert message in process.stderr
+    assert not (tmp_path / "cluster").exists()
+
+
+def test_init_omits_the_default_and_does_not_change_an_existing_cluster(tmp_path):
+    assert aulario("init", "--dir", tmp_path).returncode == 0
+    process = aulario("init", "--dir", tmp_path, "--min-copies", 2)
+    assert process.returncode == 2
+    assert "min_copies is 1, not 2" in process.stderr
+    assert "min_copies" not in (tmp_path / "aulario.toml").read_text()
