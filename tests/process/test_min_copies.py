@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 import time
+from pathlib import Path
 
 import pytest
 
@@ -13,7 +14,7 @@ from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from tests.process.running_cluster import aulario, cluster, metrics, wait_for
 
 
-def create_cluster(parent, servers=2):
+def create_cluster(parent: Path, servers: int = 2) -> Path:
     directory = parent / "cluster"
     options = "--servers", servers, "--min-copies", 2, "--faculties", 2, "--base-port", find_free_base_port()
     process = aulario("init", "--dir", directory, *options)
@@ -21,7 +22,7 @@ def create_cluster(parent, servers=2):
     return directory
 
 
-def logged_in_sync_sets(directory):
+def logged_in_sync_sets(directory: Path) -> list[list[str]]:
     events = map(json.loads, aulario("log", "export", "--dir", directory).stdout.splitlines())
     return [event["body"]["in_sync"] for event in events if event["type"] == "EpochStarted"]
 

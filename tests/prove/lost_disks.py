@@ -18,7 +18,7 @@ NAME = "prove.lost_disks"
 RESULTS_PER_STEP = 50
 
 
-def lose_disks(count, seed):
+def lose_disks(count: int, seed: int) -> RunSeriesSummary:
     began_s, rng = time.monotonic(), random.Random(seed)
     with scratch_directory("lost-disks") as scratch:
         directory = create_cluster(scratch.path, servers=3)
@@ -48,7 +48,7 @@ def lose_disks(count, seed):
     return RunSeriesSummary(NAME, count, failures, round(time.monotonic() - began_s, 1), details)
 
 
-def _wait_for_results(load):
+def _wait_for_results(load: SustainedLoad) -> None:
     target = len(load.journal.spans) + RESULTS_PER_STEP
     wait_for(lambda: len(load.journal.spans) >= target, "further results")
 

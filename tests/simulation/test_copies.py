@@ -89,14 +89,15 @@ def test_a_restored_cluster_refuses_requests_until_it_has_a_second_copy():
 
 
 @pytest.mark.parametrize(("afterwards", "primary"), [("run 0", "a"), ("leave a; await b 500", "b")])
-def test_holds_are_postponed_by_the_length_of_the_shortage(afterwards, primary):
+@pytest.mark.parametrize("shortage_ms", [3_000, 20_000])
+def test_holds_are_postponed_by_the_length_of_the_shortage(shortage_ms, afterwards, primary):
     trace = run(
         "application rooms; min_copies 2; run 1000; reserve t1 1 0 at a; run 20",
-        f"crash b; gone b a; run 20000; restart b; run 300; log b OutageExtended; {afterwards}; "
+        f"crash b; gone b a; run {shortage_ms}; restart b; run 300; log b OutageExtended; {afterwards}; "
         f"accept t1 at {primary}; run 20",
     )
     [extension_us] = re.findall(r"OutageExtended \((\d+),\)", trace)
-    assert 20_000_000 <= int(extension_us) <= 20_300_000
+    assert shortage_ms <= int(extension_us) / 1_000 <= shortage_ms + 300
     assert "says ACCEPTED" in trace
 
 
