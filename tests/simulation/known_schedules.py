@@ -24,7 +24,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "promise not stored": "promise not stored",
     "resumed epoch": SeededSchedule(LEDGER, 0),
     "swap of an earlier life": "swap of an earlier life",
-    "stale pending reply": SeededSchedule(LEDGER, 5),
+    "stale pending reply": SeededSchedule(LEDGER, 11),
     "copies assumed": SeededSchedule(LEDGER, 0),
     "early duplicate answer": SeededSchedule(LEDGER, 0),
     "read without a lease": SeededSchedule(LEDGER, 0),
