@@ -5,7 +5,7 @@ can report success for data that was discarded: the transaction that recorded th
 being written, and fdatasync finds nothing to wait for. Calling fallocate first does not help, because marking the
 blocks as written also goes through the journal. Neither does checking statvfs.
 
-Two guarantees remain. Modifying a directory needs a working journal, so a modification that succeeds after a flush
+Two guarantees remain. Creating a file needs a working journal, so a creation that succeeds after a flush
 proves that the flush was real. And overwriting bytes that are already durable needs no journal at all.
 """
 
@@ -14,14 +14,14 @@ from __future__ import annotations
 import errno
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
 from es.file_descriptors import open_with_spare_descriptor
 
 PROBE_FILE = ".probe"
-"""Created and removed to test the journal. A crash in between leaves an empty file until the next probe."""
+"""Name prefix of the file that tests the journal, on file systems that do not support unnamed files."""
 
 ZEROS = bytes(1 << 18)
 
@@ -43,12 +43,17 @@ def flush_directory(directory: Path) -> None:
 
     Raise `OSError` if either step fails.
     """
-    fd = open_with_spare_descriptor(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        os.fsync(fd)
-    finally:
-        os.close(fd)
-    _probe_journal(directory)
+        fd = open_with_spare_descriptor(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+    except PermissionError:
+        os.sync()  # the only way to flush a directory that this user may write but not read
+    else:
+        try:
+            os.fsync(fd)
+        finally:
+            os.close(fd)
+    with suppress(PermissionError):  # the probe needs a writable directory
+        _probe_journal(directory)
 
 
 def preallocate(path: Path, size_bytes: int) -> None:
@@ -68,6 +73,10 @@ def preallocate(path: Path, size_bytes: int) -> None:
 
 
 def _probe_journal(directory: Path) -> None:
-    probe = directory / PROBE_FILE
-    os.close(open_with_spare_descriptor(probe, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600))
-    probe.unlink()
+    try:
+        # An unnamed file cannot collide with another probe, appear in a listing or remain after a crash.
+        os.close(open_with_spare_descriptor(directory, os.O_WRONLY | os.O_TMPFILE, 0o600))
+    except OSError:  # unsupported, as on NFS; any other error recurs below
+        probe = directory / f"{PROBE_FILE}-{os.urandom(8).hex()}"
+        os.close(open_with_spare_descriptor(probe, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
+        probe.unlink()

@@ -42,7 +42,7 @@ from tests.unit.rooms.ruled_campus import weekly
 
 pytestmark = pytest.mark.slow
 
-TRANSIENT_FILES = ("holder.lock", "lock.mdb", ".probe")
+TRANSIENT_FILES = ("holder.lock", "lock.mdb")
 ACTIONS = [
     {"who": "Ana@example.edu", "act": "released rooms", "reason": NOTE},
     {"who": JUANA, "act": "removed a person", "account": ANA, "reason": "left"},
