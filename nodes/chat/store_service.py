@@ -9,6 +9,7 @@ from typing import Any, ClassVar, Final
 from prometheus_client.core import HistogramMetricFamily
 from prometheus_client.metrics_core import Metric
 
+from es.atomic_files import create_directory
 from es.log.directory_lock import DirectoryLock
 from es.replication.clock_reading import ClockReading
 from nodes.chat import principals
@@ -43,7 +44,7 @@ class StoreService(ChatService):
         self._service_context = around
         self._send_reply = around.reception.answer
         assert around.own.data is not None, "a store must have a data directory"
-        around.own.data.mkdir(parents=True, exist_ok=True)
+        create_directory(around.own.data)
         self._lock = DirectoryLock(around.own.data)
         self._database = MessageDatabase(around.own.data, around.config.cluster_id)
         self._worker = DatabaseWorker(self._database)

@@ -13,6 +13,8 @@ from shlex import quote
 from stat import S_IMODE, S_ISREG
 from typing import Final
 
+from es.atomic_files import create_directory, replace_file
+from es.durable_files import flush_directory
 from es.errors import EsError
 from es.file_descriptors import open_with_spare_descriptor
 from nodes.config.text_encoding import decode_text
@@ -126,22 +128,10 @@ def store(path: Path, fields: Mapping[str, str], *, directory_mode: int, mode: i
     directory. Values must not contain quotes or backslashes.
     """
     make_directory(path.parent, directory_mode)
-    partial = path.with_name(f".{path.name}.new")
-    partial.unlink(missing_ok=True)  # left behind by a killed writer
-    try:
-        descriptor = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
-        with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-            os.fchmod(descriptor, mode)  # regardless of the umask
-            chown_like_directory(path.parent, descriptor)
-            file.writelines(f'{name} = "{value}"\n' for name, value in fields.items())
-            file.flush()
-            os.fsync(descriptor)
-        partial.replace(path)
-    except OSError as error:
-        with suppress(OSError):
-            partial.unlink()
-        raise OSError(error.errno, error.strerror, str(path)) from None
-    flush_directory(path.parent)
+    with replace_file(path, mode, single_writer=True) as file:
+        os.fchmod(file.fileno(), mode)  # regardless of the umask
+        chown_like_directory(path.parent, file.fileno())
+        file.writelines(f'{name} = "{value}"\n'.encode() for name, value in fields.items())
 
 
 def make_directory(path: Path, mode: int) -> None:
@@ -149,7 +139,7 @@ def make_directory(path: Path, mode: int) -> None:
 
     Symbolic links are refused, because root may change the directory's owner.
     """
-    path.parent.mkdir(parents=True, exist_ok=True)
+    create_directory(path.parent)
     is_new = False
     with suppress(FileExistsError):
         path.mkdir(mode=mode)
@@ -181,12 +171,3 @@ def chown_like_directory(directory: Path, descriptor: int) -> None:
     if os.geteuid() == 0:
         owner = directory.stat()
         os.chown(descriptor, owner.st_uid, owner.st_gid)
-
-
-def flush_directory(path: Path) -> None:
-    """Sync a directory to make changes to its entries durable. Raises OSError."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

@@ -27,12 +27,12 @@ from shlex import quote
 from stat import S_IWOTH
 from typing import Final, NamedTuple
 
+from es.atomic_files import remove_file
 from nodes.keys.file_permissions import ALLOWED, check_not_writable_by_others
 from nodes.keys.key_file import (
     ED25519_BYTES,
     create_marker_file,
     decode_z85,
-    flush_directory,
     malformed_key_error,
     parse_ed25519_key,
     parse_fields,
@@ -245,7 +245,7 @@ def add_to_allow_list(directory: Path, public_keys: PublicKeys) -> None:
             )
     _store_public(allowed_dir / name, public_keys)
     for marker in (file_name(public_keys.principal), public_keys.fingerprint):
-        (revoked_directory(directory) / marker).unlink(missing_ok=True)
+        remove_file(revoked_directory(directory) / marker)
 
 
 def save_public_key(directory: Path, public_keys: PublicKeys) -> None:
@@ -265,9 +265,7 @@ def remove_from_allow_list(directory: Path, principal: Principal, fingerprint: s
         create_marker_file(revoked_directory(directory) / name)
     for key in removed:
         create_marker_file(revoked_directory(directory) / key)
-        (allowed_dir / f"{name}.{key}.toml").unlink(missing_ok=True)
-    if removed:
-        flush_directory(allowed_dir)
+        remove_file(allowed_dir / f"{name}.{key}.toml")
     return removed
 
 

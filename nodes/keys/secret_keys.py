@@ -19,13 +19,14 @@ from typing import Final, NamedTuple
 
 import zmq
 
+from es.atomic_files import remove_file
+from es.durable_files import flush_directory
 from nodes.keys.file_permissions import check_directory_trusted, trusted_owners
 from nodes.keys.key_file import (
     KeysDamaged,
     KeysError,
     check_private_permissions,
     decode_z85,
-    flush_directory,
     malformed_key_error,
     parse_ed25519_key,
     parse_fields,
@@ -240,12 +241,9 @@ def finish_key_change(directory: Path, principal: Principal) -> None:
     staged = _staged_path(path)
     if _load_staged_if_allowed(directory, path) is not None:
         staged.replace(path)
+        flush_directory(path.parent)
     else:
-        try:
-            staged.unlink()
-        except FileNotFoundError:
-            return
-    flush_directory(path.parent)
+        remove_file(staged)
 
 
 def _store(path: Path, keys: SecretKeys) -> None:

@@ -6,6 +6,7 @@ import signal
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from es.atomic_files import create_directory
 from es.log.directory_lock import DirectoryLock
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig, http_address
@@ -57,7 +58,7 @@ class _HostedFaculty:
         set_log_node(name)
         config, context = resources.config, resources.context
         security = security_of(config, principals.faculty(faculty.id), resources.allow_list_watcher)
-        faculty.data.mkdir(mode=0o700, parents=True, exist_ok=True)
+        create_directory(faculty.data, 0o700)
         self._lock = DirectoryLock(faculty.data)  # two processes could assign one id to two programs
         self.loop_view = SharedLoopView(resources.loop, name)
         self._authenticator = Authenticator(

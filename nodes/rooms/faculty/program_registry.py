@@ -17,7 +17,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from es.durable_files import attach_path_to_errors, flush_directory
+from es.atomic_files import create_directory, replace_file
+from es.durable_files import attach_path_to_errors
 from es.errors import EsError
 from es.file_descriptors import open_with_spare_descriptor
 from nodes.config.cluster import Programs
@@ -166,15 +167,10 @@ def load(directory: Path) -> ProgramRegistry:
 
 def save(directory: Path, content: str) -> None:
     """Replace the registry file atomically and durably. Raises OSError, which names the file."""
-    path, temporary_path = directory / FILE_NAME, directory / f"{FILE_NAME}.new"
-    with attach_path_to_errors(path):
-        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with open(temporary_path, "w", encoding="utf-8", opener=open_with_spare_descriptor) as file:
-            file.write(content)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary_path.replace(path)
-        flush_directory(directory)
+    with attach_path_to_errors(directory / FILE_NAME):
+        create_directory(directory, 0o700)
+    with replace_file(directory / FILE_NAME, single_writer=True) as file:
+        file.write(content.encode())
 
 
 def save_changes(directory: Path, programs: ProgramRegistry) -> None:

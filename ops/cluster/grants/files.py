@@ -20,7 +20,9 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import quote, unquote
 
-from nodes.keys.key_file import flush_directory, make_directory, malformed_key_error, parse_fields, read, store
+from es.atomic_files import remove_file
+from es.durable_files import flush_directory
+from nodes.keys.key_file import make_directory, malformed_key_error, parse_fields, read, store
 from nodes.rooms.principals import Principal, principal
 from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
 from ops.cluster.sign_in_codes import web_directory
@@ -89,8 +91,8 @@ class GrantFiles:
 
     def delete(self, grant: AccessGrant) -> None:
         # The marker goes last: without it, a used link would work again.
-        self._delete_file(_FOLDERS[grant.kind], grant.hash)
-        self._delete_file(_FOLDERS[grant.kind], f"{grant.hash}.used")
+        remove_file(self._root_directory / _FOLDERS[grant.kind] / grant.hash)
+        remove_file(self._root_directory / _FOLDERS[grant.kind] / f"{grant.hash}.used")
 
     def add_revocation(self, grant_id: str, reason: str, by: Attribution | None) -> None:
         by = by or Attribution()
@@ -107,7 +109,7 @@ class GrantFiles:
         }
 
     def delete_revocation(self, grant_id: str) -> None:
-        self._delete_file(_REVOKED, grant_id)
+        remove_file(self._root_directory / _REVOKED / grant_id)
 
     def add_key_revocation(self, owner: Principal, fingerprint: str) -> None:
         self._write_file(_REVOKED_KEYS, fingerprint, {"owner": quote(str(owner))})
@@ -120,7 +122,7 @@ class GrantFiles:
         return {key: principal(unquote(fields["owner"])) for key, fields in self._read_folder_records(_REVOKED_KEYS)}
 
     def delete_key_revocation(self, fingerprint: str) -> None:
-        self._delete_file(_REVOKED_KEYS, fingerprint)
+        remove_file(self._root_directory / _REVOKED_KEYS / fingerprint)
 
     @contextmanager
     def exclusive_lock(self) -> Iterator[None]:
@@ -136,11 +138,6 @@ class GrantFiles:
     def _write_file(self, folder: str, name: str, fields: dict[str, str]) -> None:
         make_directory(self._root_directory, 0o700)
         store(self._root_directory / folder / name, fields, directory_mode=0o700, mode=0o600)
-
-    def _delete_file(self, folder: str, name: str) -> None:
-        with suppress(FileNotFoundError):
-            (self._root_directory / folder / name).unlink()
-            flush_directory(self._root_directory / folder)
 
     def _list_file_names(self, folder: str) -> list[str]:
         try:

@@ -112,9 +112,9 @@ def test_damaged_registry_is_an_integrity_error_that_names_the_file(tmp_path: Pa
     assert classify_error(raised.value) == (str(raised.value), INTEGRITY)
 
 
-def test_full_disk_error_names_the_registry_file(tmp_path: Path) -> None:
-    (tmp_path / f"{FILE_NAME}.new").symlink_to("/dev/full")
-    with pytest.raises(OSError, match="No space left on device") as raised:
+def test_write_error_names_the_registry_file(tmp_path: Path) -> None:
+    (tmp_path / f".{FILE_NAME}.new").mkdir()
+    with pytest.raises(IsADirectoryError) as raised:
         program_registry.save(tmp_path, ProgramRegistry({"Sistemas": 1}).to_json())
     assert raised.value.filename == str(tmp_path / FILE_NAME)
 
