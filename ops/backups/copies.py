@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import secrets
-import shutil
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from es.atomic_files import copy_file, create_directory, remove_file, write_file
+from es.durable_files import flush_directory
 from es.errors import LogContradicted, LogDamaged, LogMissing
 from es.log.base import NodeIdentity
 from es.log.lmdb_log import LmdbLog
@@ -22,7 +23,6 @@ from nodes.keys.public_keys import add_to_allow_list, allowed_directory, load_pu
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.config.application_lookup import initial_principals, principal_kinds
-from ops.config.directory import write_file_atomically
 from ops.errors import INTEGRITY, OperationError
 from ops.log.audit import find_rule_violations
 from ops.log.backup_directory import (
@@ -107,22 +107,23 @@ def copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, tar
         for signed_checkpoint in checkpoints.verified_checkpoints()
         if signed_checkpoint.checkpoint.seq <= end_seq
     }
-    (target / SIGNERS).mkdir(exist_ok=True)
+    create_directory(target / SIGNERS)
     for public_keys in AllowList(config.keys).all():
         if public_keys.signing is not None and public_keys.principal.name in newest:
             add_to_allow_list(target / SIGNERS, public_keys)
     for node, signed_checkpoint in newest.items():
-        checkpoint_files.replace(
-            checkpoint_files.newest_checkpoints_path(target / LOG, node), [signed_checkpoint], durable=True
-        )
+        path = checkpoint_files.newest_checkpoints_path(target / LOG, node)
+        create_directory(path.parent, 0o700)
+        checkpoint_files.replace(path, [signed_checkpoint], durable=True)
+        flush_directory(path.parent)
 
 
 def copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None:
     without_secrets = replace(config, engine=config.engine and config.engine.redacted())
-    write_file_atomically(target / "aulario.toml", render_toml(without_secrets, directory))
+    write_file(target / "aulario.toml", render_toml(without_secrets, directory))
     if config.catalog is not None:
-        shutil.copy(config.catalog, target / ROOMS)
-    (target / "keys").mkdir(exist_ok=True)
+        copy_file(config.catalog, target / ROOMS)
+    create_directory(target / "keys")
     regenerated = {*initial_principals(config), WITNESS}  # even a NATS cluster is restored with a witness
     for path in allowed_directory(config.keys).glob("*.toml"):
         public_keys = load_public_key(path, principal_kinds(config))
@@ -130,8 +131,8 @@ def copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None:
             add_to_allow_list(target / "keys", public_keys)
     for path in allowed_directory(target / "keys").glob("*.toml"):
         if not (allowed_directory(config.keys) / path.name).exists():
-            path.unlink()  # revoked since the previous backup; a restore must not allow it again
-    (target / PROGRAMS).mkdir(exist_ok=True)
+            remove_file(path)  # revoked since the previous backup; a restore must not allow it again
+    create_directory(target / PROGRAMS)
     for faculty in config.faculties:
         if (faculty.data / PROGRAMS_FILE).exists():
-            shutil.copy(faculty.data / PROGRAMS_FILE, target / PROGRAMS / str(faculty.id))
+            copy_file(faculty.data / PROGRAMS_FILE, target / PROGRAMS / str(faculty.id))

@@ -15,6 +15,7 @@ from typing import Annotated, Final, Literal, NamedTuple
 import msgspec
 from msgspec import Meta, Struct
 
+from es.atomic_files import write_file
 from es.codec import BatchBuilder
 from es.log.lmdb_log import LmdbLog
 from es.machine import Event
@@ -26,7 +27,6 @@ from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.log import GrantLog, grant_from_log
 from ops.cluster.grants.model import FEED, LINK, TOKEN, AccessGrant
 from ops.cluster.grants.store import GrantStore
-from ops.config.directory import write_file_atomically
 from ops.config.time_zone import initial_zone
 from ops.errors import INTEGRITY, OperationError
 from ops.log.backup_directory import LOG, WEB
@@ -111,7 +111,7 @@ def write_web_backup(
     kept = [feed for feed in feeds.values() if grant_id_of(feed.hash) not in revoked]
     kept.sort(key=lambda feed: feed.created_us)
     web = WebBackup(FORMAT, kept, list(tokens.values()), sorted(revoked))
-    write_file_atomically(target / WEB, msgspec.json.encode(web).decode(), mode=0o600)
+    write_file(target / WEB, msgspec.json.encode(web), mode=0o600)
     return warnings
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final, NamedTuple
 
+from es.atomic_files import create_directory, write_file
 from nodes.chat.principals import ADVERTISER, CENSOR, LOCK, MANAGER, STORE, USER
 from nodes.chat.quorum_client import COPIES
 from nodes.chat.rpc_client import RequestFailed, RpcClient, open_rpc_client
@@ -25,7 +26,7 @@ from nodes.config.file import render_toml
 from nodes.keys.key_management import create_missing_keys, make_keys, principals_without_allowed_key, rotate_keys
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
-from ops.config.directory import config_in_force, config_path, is_cluster_directory, write_file_atomically
+from ops.config.directory import config_in_force, config_path, is_cluster_directory
 from ops.config.time_zone import set_display_zone
 from projections.chat.group_membership import EXISTS, CreateGroup, CreateUser, Join
 
@@ -84,9 +85,9 @@ def ensure_chat_directory(rooms: ClusterConfig, campus: Path) -> Path:
     directory = campus.absolute() / CHAT
     if not config_path(directory).exists():
         base_port = BASE_PORT if rooms.base_port is None else rooms.base_port + BASE_PORTS
-        directory.mkdir(parents=True, exist_ok=True)
+        create_directory(directory)
         config = new_config(directory, f"{rooms.cluster_id[:59]}-chat", base_port)
-        write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
+        write_file(config_path(directory), render_toml(config, directory, for_editing=True))
     return directory
 
 

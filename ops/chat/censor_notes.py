@@ -9,6 +9,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
+from es.atomic_files import create_directory
+from es.durable_files import flush_directory
+
 SHOWN_MAX: Final = 100
 
 
@@ -18,15 +21,17 @@ def save_censor_note(directory: Path, censor: str, message: Mapping[str, Any], n
     Only the file's owner can read it. Raises OSError.
     """
     path = _notes_file_path(directory, censor)
-    path.parent.mkdir(mode=0o700, exist_ok=True)
+    create_directory(path.parent, 0o700)
     message_fields = {name: message[name] for name in ("group", "number", "author", "text")}
     time = datetime.now(UTC).isoformat(timespec="seconds")
     line = json.dumps({"time": time, **message_fields, "note": note}, ensure_ascii=False)
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     try:
         os.write(descriptor, f"{line}\n".encode())
+        os.fsync(descriptor)
     finally:
         os.close(descriptor)
+    flush_directory(path.parent)
     return path
 
 

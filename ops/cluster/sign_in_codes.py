@@ -16,6 +16,8 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Final
 
+from es.atomic_files import replace_file
+from es.durable_files import flush_directory
 from nodes.keys.key_file import chown_like_directory, make_directory
 from ops.config.command_lines import pasteable_command, pasteable_option
 
@@ -47,12 +49,9 @@ def create_sign_in_code(directory: Path, alone: str = "", *, expires: bool = Tru
                 if not _is_code_unexpired(path.stat()):
                     path.unlink()
     code = random_code()
-    descriptor = os.open(folder / hash_sign_in_code(code), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    try:
-        os.write(descriptor, alone.encode())
-        chown_like_directory(folder, descriptor)
-    finally:
-        os.close(descriptor)
+    with replace_file(folder / hash_sign_in_code(code), 0o600) as file:
+        chown_like_directory(folder, file.fileno())
+        file.write(alone.encode())
     return code
 
 
@@ -79,6 +78,7 @@ def redeem_sign_in_code(directory: Path, code_text: str, *, expires: bool = True
         path.unlink()
     except FileNotFoundError:
         return None
+    flush_directory(path.parent)
     return alone if not expires or _is_code_unexpired(status) else None
 
 

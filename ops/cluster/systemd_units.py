@@ -10,9 +10,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import web_interface
-from ops.config.directory import write_file_atomically
 
 SERVICE: Final = """\
 [Unit]
@@ -100,11 +100,11 @@ class SystemdUnit(NamedTuple):
 
 def write_units(config: ClusterConfig, directory: Path) -> list[Path]:
     """Write the units for this machine's processes to `directory`/systemd, and return their paths."""
-    (directory / "systemd").mkdir(exist_ok=True)
+    create_directory(directory / "systemd")
     paths = []
     for unit in build_units(config, directory):
         path = directory / "systemd" / unit.name
-        write_file_atomically(path, unit.text)
+        write_file(path, unit.text)
         paths.append(path)
     return paths
 

@@ -20,13 +20,13 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Any
 
-from es.durable_files import attach_path_to_errors
+from es.atomic_files import create_directory, write_file
 from es.log.directory_lock import is_unlocked, try_lock
 from nodes.config.cluster import (
     ASYNC,
@@ -175,7 +175,7 @@ def prepare_cluster(
             base_port=local_config.base_port,
             engine=local_nats_engine_config(local_config) if engine else None,
         )
-        directory.mkdir(parents=True, exist_ok=True)
+        create_directory(directory)
         with lock_cluster_directory(directory):
             _create_cluster(new_config, directory, rooms)
     config = load(path, os.environ, overrides, names=sample_faculty_names())
@@ -205,8 +205,8 @@ def _create_cluster(new_config: ClusterConfig, directory: Path, rooms: str | Non
     for faculty in new_config.faculties:
         program_registry.create(faculty.data)  # new clusters only: an existing one may already have assigned ids
     if rooms is not None:
-        write_file_atomically(directory / ROOMS_FILE, rooms)
-    write_file_atomically(config_path(directory), render_toml(new_config, directory, for_editing=True))
+        write_file(directory / ROOMS_FILE, rooms)
+    write_file(config_path(directory), render_toml(new_config, directory, for_editing=True))
 
 
 @contextmanager
@@ -299,30 +299,16 @@ def _renumber_ports(config: ClusterConfig, directory: Path, base_port: int) -> C
     )
 
 
-def write_file_atomically(path: Path, text: str, mode: int = 0o666) -> None:
-    """Replace a file atomically. On failure, keep the old file and raise an OSError with its name."""
-    partial = path.with_suffix(f".{os.getpid()}.part")
-    with attach_path_to_errors(path):
-        try:
-            partial.touch(mode)
-            partial.write_text(text, encoding="utf-8")
-            partial.replace(path)
-        except OSError:
-            with suppress(OSError):
-                partial.unlink()
-            raise
-
-
 def write_running_config(directory: Path, config: ClusterConfig) -> None:
     """Record the configuration with which `up` runs the cluster."""
     # NATS URLs may contain passwords, so this copy must not be more widely readable than aulario.toml.
     mode = 0o666 if config.engine is None else config_path(directory).stat().st_mode & 0o666 | 0o600
-    write_file_atomically(running_config_path(directory), render_toml(config, directory), mode)
+    write_file(running_config_path(directory), render_toml(config, directory), mode)
 
 
 def write_process_ids(directory: Path, processes: Mapping[str, Any]) -> None:
     """Record the processes that `up` started."""
-    write_file_atomically(run_directory(directory) / "processes.json", json.dumps(processes))
+    write_file(run_directory(directory) / "processes.json", json.dumps(processes))
 
 
 def read_process_ids(directory: Path) -> Mapping[str, Any]:

@@ -14,10 +14,11 @@ from pathlib import Path
 from threading import Lock
 from typing import Any, Final
 
+from es.atomic_files import write_file
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.digests import hash_settings
 from nodes.config.file import ENVIRONMENT_PREFIX, load
-from ops.config.directory import config_path, is_run_by_up, run_directory, write_file_atomically
+from ops.config.directory import config_path, is_run_by_up, run_directory
 from ops.config.sample_faculties import sample_faculty_names
 
 _BASELINE_FILE: Final = "settings.json"
@@ -86,7 +87,7 @@ def record_baseline(directory: Path) -> None:
     digests = {}
     with suppress(ConfigError):  # a throwaway cluster may have no file
         digests = _digests_by_setting(load(config_path(directory), environ, {}, names=sample_faculty_names()))
-    write_file_atomically(run_directory(directory) / _BASELINE_FILE, json.dumps([environ, digests]), 0o600)
+    write_file(run_directory(directory) / _BASELINE_FILE, json.dumps([environ, digests]), 0o600)
 
 
 def _digests_by_setting(config: ClusterConfig) -> dict[str, str]:

@@ -9,7 +9,8 @@
     web.json       the calendar feeds, the names of the API tokens and the revoked grants; older backups lack it
     time           the log has every event before this time, in µs since the Unix epoch; older backups lack it
     complete       the last event that was copied and verified; written last
-    before-restore-ID/   the backup of cluster ID, which a restored cluster has replaced
+    before-restore-ID/   the backup of cluster ID, which a restored cluster has replaced; its `complete` is
+                   named `complete.moving` until all other files have been moved there
 
 A backup contains no secret keys.
 """
@@ -32,6 +33,7 @@ PROGRAMS: Final = "programs"
 WEB: Final = "web.json"
 TIME: Final = "time"
 COMPLETE: Final = "complete"
+MOVING: Final = "complete.moving"
 ARCHIVE_PREFIX: Final = "before-restore-"
 CONTENTS: Final = (LOG, "aulario.toml", ROOMS, "keys", SIGNERS, PROGRAMS, WEB, TIME, COMPLETE)
 

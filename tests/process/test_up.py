@@ -244,7 +244,7 @@ def test_child_processes_exit_when_the_up_command_is_killed(tmp_path: Path) -> N
 def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(find_free_base_port()), "--faculties", "1", "--restart") as (process, ready):
         assert process.stderr is not None
-        obstacle = tmp_path / "run" / f"processes.{parent_of(ready['witness']['pid'])}.part"
+        obstacle = tmp_path / "run" / f".processes.json.{parent_of(ready['witness']['pid'])}.part"
         obstacle.mkdir()
         faculty = ready["faculties"][0]["pid"]
         os.kill(faculty, signal.SIGKILL)

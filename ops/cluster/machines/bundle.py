@@ -16,13 +16,12 @@ look like the original (replication rule R18).
 from __future__ import annotations
 
 import hashlib
-import os
 import re
 import zipfile
 from pathlib import Path
 from typing import IO, Final
 
-from es.durable_files import attach_path_to_errors
+from es.atomic_files import replace_file
 from nodes.config.web_proxy import WebConfig
 from ops.errors import INTEGRITY, USAGE, OperationError
 
@@ -38,26 +37,16 @@ _HEADER_BYTES_MAX: Final = 100
 def pack_bundle(contents: Path, path: Path, web: WebConfig | None = None) -> None:
     """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
     bundle_format = _lowest_format(contents, web or WebConfig())
-    partial = path.with_name(f".{path.name}.{os.getpid()}.part")
-    try:
-        with (
-            attach_path_to_errors(path),
-            open(partial, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file,
-        ):
-            archive_offset = file.write(_bundle_header(bundle_format, "0" * 64))
-            with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
-                for member in sorted(contents.rglob("*")):
-                    if member.is_file():
-                        archive.write(member, member.relative_to(contents))
-            file.seek(archive_offset)
-            checksum = _checksum_of_remaining_bytes(file)
-            file.seek(0)
-            file.write(_bundle_header(bundle_format, checksum))
-            file.flush()
-            os.fsync(file.fileno())
-        partial.replace(path)
-    finally:
-        partial.unlink(missing_ok=True)
+    with replace_file(path, 0o600) as file:
+        archive_offset = file.write(_bundle_header(bundle_format, "0" * 64))
+        with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
+            for member in sorted(contents.rglob("*")):
+                if member.is_file():
+                    archive.write(member, member.relative_to(contents))
+        file.seek(archive_offset)
+        checksum = _checksum_of_remaining_bytes(file)
+        file.seek(0)
+        file.write(_bundle_header(bundle_format, checksum))
 
 
 def unpack_bundle(path: Path, contents: Path) -> None:

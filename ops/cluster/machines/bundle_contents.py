@@ -8,10 +8,12 @@ from collections.abc import Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from es.atomic_files import copy_directory, copy_file, create_directory, write_file
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from nodes.keys.key_management import LOCAL
+from nodes.keys.keys_lock import LOCK_FILE
 from nodes.keys.machine_keys import create_machine_keys, replace_machine_keys
 from nodes.keys.principals import Principal
 from nodes.rooms import principals
@@ -36,10 +38,10 @@ def machine_principals(machine: ClusterMachine, config: ClusterConfig) -> list[P
 
 def copy_public_keys(keys: Path, target: Path) -> None:
     """Copy the parts of a key directory that are the same on every machine."""
-    target.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_directory(target, 0o700)
     for name in ("allowed", "revoked", "machines"):
         if (keys / name).exists():
-            shutil.copytree(keys / name, target / name, dirs_exist_ok=True)
+            copy_directory(keys / name, target / name)
 
 
 def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachine, target: Path) -> list[str]:
@@ -61,14 +63,14 @@ def copy_settings(config: ClusterConfig, directory: Path, machine: ClusterMachin
     if (directory / RESTORED_FROM_FILE).exists():
         files.append(directory / RESTORED_FROM_FILE)
 
-    target.mkdir(mode=0o700, parents=True, exist_ok=True)
-    (target / MACHINE_FILE).write_text(f"{machine.name}\n", encoding="utf-8")
+    create_directory(target, 0o700)
+    write_file(target / MACHINE_FILE, f"{machine.name}\n")
     notes = []
     for path in filter(None, [*files, config_path(directory)]):
         if path.is_relative_to(directory) and ".." not in path.relative_to(directory).parts:
             copy = target / path.relative_to(directory)
-            copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(path, copy)
+            create_directory(copy.parent)
+            copy_file(path, copy)
         else:
             notes.append(f"{path} is outside {directory}; copy it to machine {machine.name} yourself")
     return notes
@@ -98,11 +100,12 @@ def write_bundles(
             keys = contents[machine.name] / bundle.KEYS
             public_keys = create_machine_keys(keys, machine_principals(machine, config), AllowList(shared_keys))
             replace_machine_keys(shared_keys, machine.name, public_keys)
+        (shared_keys / LOCK_FILE).unlink()
 
         bundles = {output / f"{machine.name}{bundle.SUFFIX}": machine for machine in machines}
         for path, machine in bundles.items():
             root = contents[machine.name]
-            copy_public_keys(shared_keys, root / bundle.KEYS)
+            shutil.copytree(shared_keys, root / bundle.KEYS, dirs_exist_ok=True)  # temporary, so not worth flushing
             notes += copy_settings(config, directory, machine, root / bundle.CLUSTER)
             add_program_ids(root, machine, program_ids)
             preferred = config.server(config.preferred)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import os
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -14,6 +15,7 @@ from pathlib import Path
 
 import click
 
+from es.atomic_files import create_directory, replace_file, write_file
 from es.durable_files import flush_directory
 from es.log.lmdb_log import has_log
 from es.log.verify import verify_in_child
@@ -25,13 +27,14 @@ from ops.cluster.status_polling import Plain, fetch_cluster_status
 from ops.commands.cluster.grants import open_grant_log
 from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.wrapping import echo
-from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster_directory, write_file_atomically
+from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster_directory
 from ops.errors import UNREACHABLE, OperationError, classify_error
 from ops.log.backup_directory import (
     ARCHIVE_PREFIX,
     COMPLETE,
     CONTENTS,
     LOG,
+    MOVING,
     TIME,
 )
 from ops.log.checkpoint_evidence import collect_checkpoint_evidence
@@ -83,9 +86,10 @@ def _record_outcome(config: ClusterConfig, error: str | None) -> None:
             job.record_success()
         else:
             job.record_error(error)
-        with suppress(OSError):  # the server is on another machine, or its disk is failing and needs this backup
-            write_file_atomically(path, encode_job_status(job))
-            path.chmod(0o644)  # the server must be able to read it, even if root made the backup
+        # The server may be on another machine, or its disk may be failing and need this backup.
+        with suppress(OSError), replace_file(path) as file:
+            os.fchmod(file.fileno(), 0o644)  # the server must be able to read it, even if root made the backup
+            file.write(encode_job_status(job).encode())
 
 
 def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: bool) -> None:
@@ -100,6 +104,7 @@ def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: boo
     # Collect the checkpoints before copying the log, so that the copy covers them.
     checkpoint_evidence = collect_checkpoint_evidence(source.data_dir, config)
     _set_aside_replaced_backup(directory, config.cluster_id, source.data_dir, target)
+    _mark_moved_backups_complete(target)
     call_in_child_process(
         source.data_dir,
         partial(copy_log, source.data_dir, source.replicated_seq, target, config.cluster_id, final=final),
@@ -113,9 +118,8 @@ def _back_up(config: ClusterConfig, directory: Path, target: Path, *, final: boo
     # Without a position, as with NATS, the source has a note, and only the servers' status is known.
     is_current = local["ready"] if source.note else not source.why_outdated
     if is_current:  # otherwise the time of the previous backup still applies
-        write_file_atomically(target / TIME, f"{started_us}\n")
-    write_file_atomically(target / COMPLETE, json.dumps(complete._asdict()))
-    flush_directory(target)
+        write_file(target / TIME, f"{started_us}\n")
+    write_file(target / COMPLETE, json.dumps(complete._asdict()))
     if not is_current:
         _report_missing_events(source, local, servers, target, complete.seq)
     click.echo(
@@ -143,14 +147,21 @@ def _set_aside_replaced_backup(directory: Path, cluster_id: str, source: Path, t
     if old_cluster_id != parent_id and old_first_hash not in (None, first_hash):
         return
     archive = target / f"{ARCHIVE_PREFIX}{old_cluster_id}"
-    archive.mkdir(exist_ok=True)
+    create_directory(archive)
     for name in reversed(CONTENTS):  # the log is last, so the next run completes an interrupted move
         if (target / name).exists():
-            (target / name).rename(archive / name)
+            (target / name).rename(archive / (MOVING if name == COMPLETE else name))
+            flush_directory(archive)
+            flush_directory(target)
     echo(f"note: moved the backup from before the restore to {archive}", err=True)
 
 
-# -- copying the log
+def _mark_moved_backups_complete(target: Path) -> None:
+    """Restore the completion marker of each backup that this run, or an interrupted one, has finished moving."""
+    for marker in target.glob(f"{ARCHIVE_PREFIX}*/{MOVING}"):
+        if has_log(marker.with_name(LOG)):
+            marker.rename(marker.with_name(COMPLETE))
+            flush_directory(marker.parent)
 
 
 def _report_missing_events(source: LogSource, local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:
@@ -169,6 +180,3 @@ def _report_missing_events(source: LogSource, local: Plain, servers: Sequence[Pl
         echo(f"warning: {source.why_outdated}: the backup may lack later events", err=True)
     elif source.note and not any(server["active"] for server in servers):
         echo(f"warning: {cause}, and no primary responded: the backup may lack later events", err=True)
-
-
-# -- configuration, keys and program numbers

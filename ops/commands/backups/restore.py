@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import secrets
-import shutil
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -12,6 +11,7 @@ from pathlib import Path
 
 import click
 
+from es.atomic_files import copy_directory, copy_file, create_directory, write_file
 from nodes.config.cluster import BASE_PORTS, ROOMS, ClusterConfig
 from nodes.config.file import load, render_toml
 from nodes.keys.key_management import create_missing_keys
@@ -32,7 +32,7 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.application_lookup import initial_principals
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, write_file_atomically
+from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path
 from ops.config.machines import ClusterMachine, config_with_hosts, list_machines
 from ops.config.sample_faculties import sample_faculty_names
 from ops.config.time_zone import set_display_zone
@@ -107,10 +107,10 @@ def restore(
         config = replace(config, web=replace(config.web, certificate=None, key=None))
         remedy = f"to keep it, delete {directory} and restore again with --certificate and --key"
         echo(f"warning: restoring without HTTPS, because a backup has no private key; {remedy}", err=True)
-    directory.mkdir(parents=True, exist_ok=True)
+    create_directory(directory)
     if config.catalog is not None:
-        shutil.copy(target / backup_directory.ROOMS, config.catalog)
-    shutil.copytree(target / "keys", config.keys, dirs_exist_ok=True)
+        copy_file(target / backup_directory.ROOMS, config.catalog)
+    copy_directory(target / "keys", config.keys)
     restore_log(target / LOG, config, end_seq)
     grants = restore_grants(web, target, config, directory)
     first = config.server(config.preferred)
@@ -120,12 +120,12 @@ def restore(
     program_ids = read_program_ids(target / LOG)
     for faculty in config.faculties:
         if (registry := target / PROGRAMS / str(faculty.id)).exists():
-            faculty.data.mkdir(parents=True, exist_ok=True)
-            shutil.copy(registry, faculty.data / PROGRAMS_FILE)
+            create_directory(faculty.data)
+            copy_file(registry, faculty.data / PROGRAMS_FILE)
         else:
             create_program_registry(faculty.data, program_ids.get(faculty.id, {}))
-    write_file_atomically(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
-    write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
+    write_file(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
+    write_file(config_path(directory), render_toml(config, directory, for_editing=True))
     if config.web.oidc is not None:
         generate_session_key().save(directory)
     bundles: dict[Path, ClusterMachine] = {}

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from es.atomic_files import write_file
 from es.replication.messages import ENGINE
 from nodes.config.cluster import ConfigError
 from nodes.process.parent_death import die_with_parent
@@ -16,7 +17,6 @@ from ops.commands.terminal.options import directory_option, parent_option
 from ops.config.directory import (
     config_in_force,
     uses_local_nats_engine,
-    write_file_atomically,
 )
 from ops.errors import REFUSED, OperationError
 from ops.text.formatting import format_count
@@ -91,6 +91,6 @@ def serve(directory: Path, parent: int | None) -> None:
     # NATS opens its store before it binds its port, so a second server would open the files of the running one.
     if why_nats_unreachable(config) is None:
         raise OperationError(f"{address} is already in use; `aulario up` may be running this NATS server", REFUSED)
-    write_file_atomically(data / "nats.conf", CONFIGURATION.format(place=address))
+    write_file(data / "nats.conf", CONFIGURATION.format(place=address))
     program = find_nats_server()
     os.execv(program, [program, "--config", str(data / "nats.conf"), "--store_dir", str(data)])

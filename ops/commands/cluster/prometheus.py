@@ -16,12 +16,13 @@ from urllib.request import urlopen
 
 import click
 
+from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, ClusterConfig
 from nodes.process.parent_death import die_with_parent
 from ops.cluster.prometheus.configuration import render_prometheus_yml
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, render_rules_yml
 from ops.commands.terminal.options import directory_option, parent_option
-from ops.config.directory import config_in_force, write_file_atomically
+from ops.config.directory import config_in_force
 from ops.errors import UNREACHABLE, OperationError
 
 PROGRAM: Final = "prometheus"
@@ -129,10 +130,10 @@ def write_configuration(
 ) -> Path:
     """Write the configuration and rules to `directory`/prometheus, and return the path of `prometheus.yml`."""
     target = directory / "prometheus"
-    target.mkdir(parents=True, exist_ok=True)
+    create_directory(target)
     for name in RULE_FILES:
-        write_file_atomically(target / name, render_rules_yml(name, interval_s))
-    write_file_atomically(target / "prometheus.yml", render_prometheus_yml(clusters, interval_s, web=web))
+        write_file(target / name, render_rules_yml(name, interval_s))
+    write_file(target / "prometheus.yml", render_prometheus_yml(clusters, interval_s, web=web))
     return target / "prometheus.yml"
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from es.atomic_files import create_directory, remove_file
 from es.log.directory_lock import lock_holder_pid
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.allow_list import AllowList
@@ -97,13 +98,13 @@ def _require_stopped_servers(config: ClusterConfig, directory: Path) -> list[Ser
 
 def _create_replacement_directory(new: Path, config: ClusterConfig, directory: Path, machine: ClusterMachine) -> None:
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
-    new.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_directory(new, 0o700)
     copy_public_keys(config.keys, new / "keys")
     create_machine_keys(new / "keys", machine_principals(machine._replace(servers=()), config), AllowList(config.keys))
     # Last, because aulario.toml marks it as complete.
     print_notes(copy_settings(config, directory.absolute(), machine, new))
     if len(list_machines(config)) == 1:
-        (new / MACHINE_FILE).unlink()
+        remove_file(new / MACHINE_FILE)
 
 
 def _save_program_ids(data: Path, new_config: ClusterConfig, machine: ClusterMachine) -> None:

@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
 from ops.commands.terminal.wrapping import echo
 from ops.config.certificate import Certificate, load_certificate
@@ -36,10 +37,9 @@ def config_with_certificate(config: ClusterConfig, directory: Path, path: Path, 
         echo(f"warning: {path} expired on {certificate.expires.date()}; browsers will refuse it", err=True)
 
     copy, key_copy = directory / "tls/certificate.pem", directory / "tls/key.pem"
-    (directory / "tls").mkdir(mode=0o700, parents=True)
-    for source, target in ((path, copy), (key_path, key_copy)):
-        target.touch(0o600)
-        target.write_bytes(source.read_bytes())
+    create_directory(directory / "tls", 0o700)
+    write_file(copy, path.read_bytes(), 0o600)
+    write_file(key_copy, key_path.read_bytes(), 0o600)
     return replace(config, servers=tuple(servers), web=replace(config.web, certificate=copy, key=key_copy))
 
 

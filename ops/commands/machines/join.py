@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import click
 
-from es.durable_files import flush_directory
+from es.atomic_files import copy_directory, copy_file, create_directory
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.file import load
 from nodes.replication.datadir import initialise_server, initialise_witness
@@ -109,25 +108,20 @@ def _check_address_is_local(path: Path, machine: ClusterMachine) -> None:
 def _install_bundle(contents: Path, config: ClusterConfig, machine: ClusterMachine, directory: Path) -> None:
     """Create the directories of a machine. The configuration comes last, so an interrupted join cannot be started."""
     settings = config_path(contents / bundle.CLUSTER).rename(config_path(contents))
-    shutil.copytree(contents / bundle.CLUSTER, directory, copy_function=_copy_durably, dirs_exist_ok=True)
-    shutil.copytree(contents / bundle.KEYS, config.keys, copy_function=_copy_durably, dirs_exist_ok=True)
+    copy_directory(contents / bundle.CLUSTER, directory)
+    copy_directory(contents / bundle.KEYS, config.keys)
     for server in machine.servers:
         if server.name == config.preferred and (contents / bundle.LOG).exists():
             restore_log(contents / bundle.LOG, config)
         else:
             initialise_server(config, server)
     if machine.has_witness:
+        create_directory(config.witness.data, 0o700)
         generation = contents / bundle.GENERATION
         initialise_witness(config, int(generation.read_bytes()) if generation.exists() else None)
     for faculty in machine.faculties:
         create_program_registry(faculty.data, json.loads((contents / bundle.PROGRAMS / str(faculty.id)).read_bytes()))
-    _copy_durably(settings, config_path(directory))
-    flush_directory(directory)
-
-
-def _copy_durably(source: str | Path, target: str | Path) -> None:
-    with open(shutil.copy(source, target), "rb") as file:
-        os.fsync(file.fileno())
+    copy_file(settings, config_path(directory))
 
 
 def _remove_installed_files(directory: Path, *, keep_directory: bool) -> None:

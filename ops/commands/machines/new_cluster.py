@@ -11,6 +11,7 @@ from typing import Any
 
 import click
 
+from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import SERVERS_MIN
 from nodes.config.file import render_toml
 from nodes.config.jetstream import JetStreamConfig
@@ -21,7 +22,7 @@ from ops.cluster.machines.bundle_contents import write_bundles
 from ops.commands.machines.https import config_with_certificate
 from ops.commands.terminal.output import print_notes
 from ops.commands.terminal.wrapping import echo
-from ops.config.directory import config_path, prepare_cluster, write_file_atomically
+from ops.config.directory import config_path, prepare_cluster
 from ops.config.machines import WITNESS, ClusterMachine, config_with_hosts
 from ops.errors import REFUSED, OperationError
 
@@ -53,8 +54,8 @@ def create_bundles(
         config = config_with_hosts(config, hosts)
         if https_files:
             config = config_with_certificate(config, directory, *https_files)
-        write_file_atomically(config_path(directory), render_toml(config, directory, for_editing=True))
-        output.mkdir(parents=True, exist_ok=True)
+        write_file(config_path(directory), render_toml(config, directory, for_editing=True))
+        create_directory(output)
         bundles, notes = write_bundles(config, directory, output, {})
         print_notes(notes)
     click.echo(f"cluster {config.cluster_id}")

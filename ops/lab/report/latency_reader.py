@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from es.atomic_files import write_file
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.latency_file import read_timings
-from ops.config.directory import write_file_atomically
 from ops.log.log_source import (
     choose_longest_log,
 )
@@ -36,7 +36,7 @@ def read_request_latencies(config: ClusterConfig, keep_in: Path, replies: Sequen
         _add_timings(model, FACULTY, f"faculty-{faculty.id}", faculty.data)
     for result in replies:
         model.add_final_reply(result)
-    write_file_atomically(path, json.dumps(model.to_plain(), ensure_ascii=False, indent=0) + "\n")
+    write_file(path, json.dumps(model.to_plain(), ensure_ascii=False, indent=0) + "\n")
     return model
 
 

@@ -8,8 +8,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
+from es.atomic_files import write_file
 from es.durable_files import attach_path_to_errors
-from ops.config.directory import write_file_atomically
 from ops.lab.report import tables
 from ops.lab.report.html_page import render_report_page
 from ops.lab.report.translations import load_report_translations
@@ -29,8 +29,8 @@ def write_report_files(directory: Path, figures: Mapping[str, Any], model: Laten
     """Write all report files, replacing any existing ones. Raise `OSError` on failure."""
     words = load_report_translations(language)
     directory.mkdir(parents=True, exist_ok=True)
-    write_file_atomically(directory / PAGE, render_report_page(figures, words, language))
-    write_file_atomically(directory / FIGURES, json.dumps(figures, ensure_ascii=False) + "\n")
+    write_file(directory / PAGE, render_report_page(figures, words, language))
+    write_file(directory / FIGURES, json.dumps(figures, ensure_ascii=False) + "\n")
     table3 = tables.build_latency_table(figures, words)
     _write_csv(directory / TABLE3, table3.columns, table3.rows)
     _write_csv(directory / LEGS, LEG_COLUMNS, ([leg[name] for name in LEG_COLUMNS] for leg in figures["legs"]))

@@ -13,8 +13,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from es.atomic_files import write_file
 from es.durable_files import attach_path_to_errors
-from ops.config.directory import write_file_atomically
 from projections.rooms.history.latency import FinalReply
 
 RUN_FILE: Final = "run.json"
@@ -122,9 +122,7 @@ class InvalidRunFile(ValueError):
 
 def write_run(directory: Path, run: RunRecord, replies: Iterable[FinalReply]) -> None:
     """Save a run and the results that its programs received. Raise `OSError` on failure."""
-    write_file_atomically(
-        directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n"
-    )
+    write_file(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
     path = directory / PROGRAMS_FILE
     with attach_path_to_errors(path), path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file, lineterminator="\n")

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from typing import Any
 
-from es.durable_files import attach_path_to_errors, flush_directory
+from es.atomic_files import replace_file
+from es.durable_files import flush_directory
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.cluster import CHAT, ClusterConfig
 from ops.cluster.grants.files import GrantFiles
@@ -59,7 +59,7 @@ def scrub_web_files(directory: Path, mentions: Mentions, own_texts: Collection[s
     _scrub_grants(GrantFiles(directory), mentions)
     if (path := audit_trail_path(directory)).exists():
         with path.open(encoding="utf-8", errors="replace") as lines:
-            _replace_file(path, (_scrub_action(line, mentions) for line in lines))
+            _write_lines(path, (_scrub_action(line, mentions) for line in lines))
     for path in _list_mail_drafts(directory):
         _scrub_mail_draft(path, mentions, own_texts)
 
@@ -105,7 +105,7 @@ def _scrub_mail_draft(path: Path, mentions: Mentions, own_texts: Collection[str]
         return
     for part in ("subject", "body"):
         message["draft"][part] = redact_phrases(mentions.redact(message["draft"][part]), own_texts)
-    _replace_file(path, [json.dumps(message)])
+    _write_lines(path, [json.dumps(message)])
 
 
 def _map_texts(value: Any, replace: Callable[[str], str]) -> Any:
@@ -116,12 +116,6 @@ def _map_texts(value: Any, replace: Callable[[str], str]) -> Any:
     return replace(value) if isinstance(value, str) else value
 
 
-def _replace_file(path: Path, lines: Iterable[str]) -> None:
-    partial = path.with_suffix(".erasing")
-    partial.touch(0o600)
-    with attach_path_to_errors(path), partial.open("w", encoding="utf-8") as file:
-        file.writelines(lines)
-        file.flush()
-        os.fsync(file.fileno())
-    partial.replace(path)
-    flush_directory(path.parent)
+def _write_lines(path: Path, lines: Iterable[str]) -> None:
+    with replace_file(path, 0o600, single_writer=True) as file:
+        file.writelines(line.encode() for line in lines)

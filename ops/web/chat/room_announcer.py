@@ -15,6 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from es.atomic_files import write_file
 from nodes.chat.clients import DeliveryUnknown, NumberedMessage, User
 from nodes.chat.principals import MANAGER
 from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
@@ -22,7 +23,6 @@ from nodes.keys.public_keys import KeysError
 from nodes.process.logs import logger
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.sign_in_codes import web_directory
-from ops.config.directory import write_file_atomically
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import dates_in_words
 from ops.text.events import request_event_key
@@ -96,9 +96,9 @@ class RoomAnnouncer:
                     events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
                     for event in reversed([event for event in events if event.seq > announced_seq]):
                         await self._announce(event, sender, operator)
-                        write_file_atomically(self._last_announced_seq_file, str(event.seq))
+                        await asyncio.to_thread(write_file, self._last_announced_seq_file, str(event.seq))
                     announced_seq = last_seq
-                    write_file_atomically(self._last_announced_seq_file, str(announced_seq))
+                    await asyncio.to_thread(write_file, self._last_announced_seq_file, str(announced_seq))
                 await asyncio.sleep(LOOK_S)
         finally:
             await sender.close()

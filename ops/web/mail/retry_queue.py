@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import json
 import logging
-import os
 from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from es.durable_files import flush_directory
-from ops.config.directory import write_file_atomically
+from es.atomic_files import create_directory, write_file
 from ops.web.mail.relay import Draft, MailError
 
 MESSAGES_MAX: Final = 1_000
@@ -51,7 +49,7 @@ class RetryQueue:
             try:
                 messages.append(_decode_message(path.read_bytes()))
             except (OSError, ValueError, TypeError, KeyError) as error:
-                # After a power cut in `add`, the log still has the message as unsent.
+                # A power cut could leave an earlier release's file empty. The log still has the message as unsent.
                 _logger.warning("could not read the waiting message %s (%r); skipping it", path, error)
         self.messages = sorted(messages)
 
@@ -61,13 +59,9 @@ class RetryQueue:
             return
         if len(self.messages) >= MESSAGES_MAX:
             raise MailError(f"the relay has refused {MESSAGES_MAX} messages; run `aulario mail test` to see why")
-        path = self._path(message)
         try:
-            self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-            write_file_atomically(path, _encode_message(message))
-            with path.open("rb") as file:
-                os.fsync(file.fileno())
-            flush_directory(self._directory)
+            create_directory(self._directory, 0o700)
+            write_file(self._path(message), _encode_message(message))
         except OSError as error:
             raise MailError(f"could not write to {self._directory} ({error.strerror}); check its disk") from None
         self.messages = [*self.messages, message]

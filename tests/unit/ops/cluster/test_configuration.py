@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from es.atomic_files import write_file
 from es.limits import MEMBERS_MAX
 from es.log.directory_lock import DirectoryLock
 from es.log.lmdb_log import LmdbLog
@@ -29,7 +30,6 @@ from ops.config.directory import (
     run_directory,
     term_name_for_date,
     uses_local_nats_engine,
-    write_file_atomically,
 )
 from ops.config.web_address import web_port as page_port
 from tests.unit.ops.command import REPOSITORY, aulario
@@ -318,7 +318,7 @@ def test_validate_and_show_use_the_next_configuration_unless_running_is_given(tm
     assert (not_running.returncode, not_running.stdout) == (1, "")
     run_directory(tmp_path).mkdir()
     before = prepare_cluster(tmp_path, overrides={})
-    write_file_atomically(run_directory(tmp_path) / "cluster.toml", render_toml(before, tmp_path))
+    write_file(run_directory(tmp_path) / "cluster.toml", render_toml(before, tmp_path))
     stale = aulario("config", "show", *cluster, "--running")
     assert (stale.returncode, stale.stdout) == (1, ""), "a killed `up` left this file behind"
     up = DirectoryLock(run_directory(tmp_path))

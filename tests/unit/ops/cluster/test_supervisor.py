@@ -14,11 +14,12 @@ from pathlib import Path
 
 import pytest
 
+from es.atomic_files import write_file
 from nodes.config.cluster import http_address
 from nodes.process.logs import READING
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, next_restart_delay_s
-from ops.config.directory import config_in_force, write_file_atomically
+from ops.config.directory import config_in_force
 from ops.errors import OperationError
 from ops.lab.scratch_directory import find_free_base_port
 from tests.process.running_cluster import wait_for_exit
@@ -178,9 +179,9 @@ def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path)
 def test_failed_restart_is_reported_and_retried(cluster: Path) -> None:
     """This imitates a full disk, on which neither the child's log nor the process list can be written."""
     logs, pid_file = cluster / "logs", cluster / "processes"
-    supervisor = Supervisor(logs, lambda pids: write_file_atomically(pid_file, repr(dict(pids))))
+    supervisor = Supervisor(logs, lambda pids: write_file(pid_file, repr(dict(pids))))
     supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
-    partial = pid_file.with_suffix(f".{os.getpid()}.part")
+    partial = pid_file.with_name(f".processes.{os.getpid()}.part")
     try:
         first = supervisor.pids()["witness"]
         os.kill(first, signal.SIGKILL)
