@@ -297,3 +297,19 @@ def test_every_text_is_used_and_exists_in_both_languages():
     keys = {key.rpartition(".")[2] for key in english}
     assert keys <= literals
     assert set(re.findall(r'Text\(\s*"(\w+)"', source)) <= keys
+
+
+def test_min_copies_is_reported_instead_of_a_firewall_and_fails_the_wait():
+    status, processes = recorded("healthy")
+    processes["server-a"].update(min_copies=2, lacks_copies=True, waits_for="min_copies is 2")
+    processes["server-b"].update(ready=False)  # the in-sync set still names its lost disk
+    for label in ("web-a", "web-b"):
+        processes[label].update(follows=None, waits_for="no primary")
+    assert (diagnose(status).verdict, codes(status)) == ("down", ["too_few_copies"])
+    assert why_not_ready(status) == "server-a: min_copies is 2"
+
+
+def test_verdict_warns_if_min_copies_needs_every_server_that_is_in_sync():
+    status, processes = recorded("web-interface-dead")
+    processes["server-a"].update(min_copies=2)
+    assert diagnose(status).summary.endswith("(server-a, server-b); stopping one stops the service")
