@@ -86,6 +86,9 @@ class EventLog(ABC):
         on a disk error, after which the log is unusable.
         """
 
+    def verify_storage(self) -> None:  # noqa: B027 - optional, because not every log has a file
+        """Raise `LogWriteFailed` if the log's file was deleted or replaced. Only the writing thread may call this."""
+
     @abstractmethod
     def batch_at(self, seq: int) -> Batch | None:
         """Return the batch that contains `seq`, or None if `seq` is out of range.

@@ -44,6 +44,7 @@ from es.file_descriptors import open_with_spare_descriptor
 from es.log.base import EMPTY, EventLog, LogHead, LogWrite, NodeIdentity
 from es.log.chain_rules import CachedLogState, find_link_error, head_of
 from es.log.directory_lock import DirectoryLock
+from es.log.file_identity import FileIdentity, FileLost
 from es.log.last_write_marker import LAST_WRITE_FILE, LastWriteMarker, read_write_count
 
 FORMAT = b"1"
@@ -149,6 +150,7 @@ class LmdbLog(EventLog):
         self._map_lock = threading.Lock()
         durable_writes = read_write_count(path)  # read first, because a concurrent writer may advance it
         try:
+            self._data_file = FileIdentity(path / DATA_FILE)
             self._open_databases()
             self._cached_state = self._load_state()
             self._write_count = self._load_write_count()
@@ -182,6 +184,7 @@ class LmdbLog(EventLog):
         assert self._directory_lock is not None, "cannot write to a log that was opened read-only"
         if self._write_failure is not None:  # the disk's contents are unknown, so a retry is unsafe
             raise LogWriteFailed(self._write_failure)
+        self._verify_write_count()  # before the commit stores a new count
         retained_head = self._head_after_truncation(write.truncate_after)
         new_state = self._cached_state.after_write(write, retained_head)
         while True:
@@ -196,7 +199,17 @@ class LmdbLog(EventLog):
                 self._write_count += 1
                 if self._last_write_marker is not None:
                     self._last_write_marker.save_write_count(self._write_count)
+                self._data_file.verify()
                 return new_state.head
+
+    def verify_storage(self) -> None:
+        self._data_file.verify()
+        self._verify_write_count()
+
+    def _verify_write_count(self) -> None:
+        """Detect an older copy written over the open file, as by `cp`, which keeps the inode."""
+        if self._load_write_count() < self._write_count:
+            raise FileLost(f"{self._path / DATA_FILE} was overwritten while in use")
 
     def batch_at(self, seq: int) -> Batch | None:
         item = self._raw_batch_at(seq)
@@ -346,6 +359,7 @@ class LmdbLog(EventLog):
         )
         if map_bytes > MAP_BYTES_MAX:
             raise self._record_write_failure(map_full_error) from map_full_error
+        self._data_file.verify()  # the file is extended through its path
         self._environment.reader_check()  # a killed reader pins pages until its slot is cleared
         try:
             preallocate(self._path / DATA_FILE, map_bytes)

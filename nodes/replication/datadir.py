@@ -201,6 +201,15 @@ def with_rebuild_advice(damage: LogDamaged, server: ServerConfig) -> LogDamaged:
     )
 
 
+def lost_log_advice(server: ServerConfig) -> str:
+    """Return instructions for recovering a server whose log was deleted, moved or replaced."""
+    location = f"--dir {quote(str(server.data.parent))}"
+    return (
+        f"put the original back or, if another server is in sync, move any remains of {server.data} away and run "
+        f"`aulario init --only {server.name} {location}`; then run `aulario server {server.name} {location}`"
+    )
+
+
 def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
     """Move a server's damaged log aside, create an empty one for a peer to fill, and return the old log's new path.
 

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
-from queue import SimpleQueue
+from queue import Empty, SimpleQueue
 from threading import Thread
 
 from es.errors import LogWriteFailed
@@ -21,6 +21,9 @@ from es.replication.effects import PersistWrite
 
 QUEUE_MAX = 512
 """The maximum number of queued writes. The replica never requests nearly as many."""
+
+IDLE_CHECK_S = 2.0
+"""How often an idle writer verifies that the log is still on disk."""
 
 
 def merge_writes(writes: Sequence[LogWrite]) -> LogWrite:
@@ -82,6 +85,9 @@ class LogWriter:
     def _run(self) -> None:
         for group in self._next_write_groups():
             try:
+                if not group:
+                    self._log.verify_storage()
+                    continue
                 self._write_started_s = time.monotonic()
                 self._write(group)
                 self._write_started_s = None
@@ -98,9 +104,17 @@ class LogWriter:
         """Wait for writes until `close` is called, and yield them in groups that can be merged into one.
 
         A write that truncates the log starts a new group, because the batches that it removes must be on disk first.
+        An empty group means that no write arrived for IDLE_CHECK_S.
         """
         group: list[PersistWrite] = []
-        while (persist := self._queue.get()) is not None:
+        while True:
+            try:
+                persist = self._queue.get(timeout=IDLE_CHECK_S)
+            except Empty:
+                yield []
+                continue
+            if persist is None:
+                break
             if group and persist.write.truncate_after is not None:
                 yield group
                 group = []

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from es.errors import Halted
 from es.log.base import EventLog
+from es.log.file_identity import FileLost
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import (
     WITNESS,
@@ -45,6 +46,7 @@ from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication.application import Application, FrontendContext
 from nodes.replication.application_failures import FailureReporter
 from nodes.replication.client_sockets import ClientSockets
+from nodes.replication.datadir import lost_log_advice
 from nodes.replication.digests.manager import DigestManager
 from nodes.replication.digests.metrics import DigestMetrics
 from nodes.replication.frontend_guard import FrontendGuard
@@ -258,7 +260,11 @@ class Server:
         self._execute_effects(self.replica.on_peer_gone(peer, now, closed_us), now)
 
     def _on_log_written(self, now: ClockReading) -> None:
-        self._execute_effects(self.replica.on_persisted(self._log_writer.last_durable_serial(), now), now)
+        try:
+            serial = self._log_writer.last_durable_serial()
+        except FileLost as error:
+            raise FileLost(f"{error}; {lost_log_advice(self._server_config)}") from None
+        self._execute_effects(self.replica.on_persisted(serial, now), now)
 
     # -- effects
 

@@ -175,7 +175,6 @@ class LatencyFileWriter:
         self._create_file()
 
     def _create_file(self) -> None:
-        self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = self._directory / FILE_NAME
         temporary_path = path.with_suffix(".new")
         temporary_path.write_bytes(_HEADER.pack(_MAGIC, self._recording_since_us))

@@ -47,6 +47,8 @@ def ignore_write_errors() -> None:
             return
 
     LmdbLog._commit = commit_ignoring_errors  # type: ignore[method-assign, assignment]
+    # The next write would otherwise detect the missing commit, and stop the writer.
+    LmdbLog._verify_write_count = lambda self: None  # type: ignore[method-assign]
 
 
 def main() -> None:

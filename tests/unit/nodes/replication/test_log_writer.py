@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import select
+import shutil
 import threading
+from contextlib import closing
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from es.errors import LogWriteFailed
 from es.log.base import LogWrite, NodeIdentity
+from es.log.lmdb_log import LmdbLog
 from es.log.memory import MemoryLog
 from es.replication.effects import PersistWrite
 from nodes.replication.log_writer import LogWriter, merge_writes
@@ -81,3 +86,13 @@ def test_queued_writes_are_merged_up_to_a_truncation_and_finished_at_close(tmp_p
     may_continue.set()
     writer.close(WITHIN_S)
     assert heads == [BATCHES[0].hash, BATCHES[-1].hash, new_epoch_batches[-1].hash]
+
+
+@pytest.mark.slow
+def test_idle_writer_reports_a_deleted_log(tmp_path):
+    log = LmdbLog.create(tmp_path / "log", NodeIdentity("c", "a", "a1"))
+    with closing(log), closing(LogWriter(log, tmp_path, lambda seconds: None)) as writer:
+        shutil.rmtree(tmp_path / "log")
+        assert select.select([writer.ready_fd], [], [], WITHIN_S)[0]
+        with pytest.raises(LogWriteFailed, match="disappeared while in use"):
+            writer.last_durable_serial()

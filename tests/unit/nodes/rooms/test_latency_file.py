@@ -141,3 +141,10 @@ def test_failed_write_loses_only_its_own_samples(tmp_path: Path, monkeypatch: py
     writer.close()
     assert writer.lost_count == 1
     assert [sample.us for sample in read(tmp_path)] == [2]
+
+
+def test_writer_does_not_recreate_a_deleted_data_directory(tmp_path: Path) -> None:
+    writer = LatencyFileWriter(tmp_path / "deleted")
+    add(writer, 250)
+    writer.close()
+    assert not (tmp_path / "deleted").exists()
