@@ -15,6 +15,7 @@ from threading import Condition, Thread
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from es.errors import EsError
+from es.log.file_identity import FileIdentity, FileLost
 from nodes.chat.wire import CONFLICT, OK
 
 FILE: Final = "messages.sqlite"
@@ -88,6 +89,7 @@ class MessageDatabase:
                 self._initialize(cluster_id)
                 [(self.file,)] = self._connection.execute("SELECT file FROM own")
                 [(self.messages,)] = self._connection.execute("SELECT count(*) FROM message")
+                self._open_files = FileIdentity(self._path), FileIdentity(directory / f"{FILE}-wal")
                 on_failure.pop_all()
         except sqlite3.Error as error:
             raise self.wrap_error(error) from None
@@ -114,10 +116,12 @@ class MessageDatabase:
         )
 
     def run_jobs(self, jobs: Iterable[Job]) -> list[Any]:
-        """Run jobs in one durable transaction and return their results. Raises sqlite3.Error."""
+        """Run jobs in one durable transaction and return their results. Raises sqlite3.Error or FileLost."""
         self._connection.execute("BEGIN IMMEDIATE")
         results = [job(self) for job in jobs]
         self._connection.execute("COMMIT")
+        for file in self._open_files:
+            file.verify()
         return results
 
     def add(self, record: MessageRecord) -> str:
@@ -238,6 +242,6 @@ class DatabaseWorker:
             try:
                 results = self._database.run_jobs(job for job, _ in jobs)
                 self._finished_jobs.extend(zip((callback for _, callback in jobs), results, strict=True))
-            except sqlite3.Error as error:
+            except (sqlite3.Error, FileLost) as error:
                 self._failure = self._database.wrap_error(error)
             os.eventfd_write(self.ready_fd, 1)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import lzma
+import select
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing
@@ -11,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from nodes.chat import message_database
-from nodes.chat.message_database import FILE, MessageDatabase, MessageRecord, StoreFailed
+from nodes.chat.message_database import FILE, DatabaseWorker, MessageDatabase, MessageRecord, StoreFailed
+from tests.waiting import WITHIN_S
 
 SAMPLE = Path(__file__).parent / "messages-format-1.sqlite.xz"
 """Written by the first release that had a chat."""
@@ -106,3 +108,15 @@ def test_recent_message_numbers_are_limited_to_the_newest_that_fit_in_a_page(
     assert database.recent_numbers() == {"Química": [3], "Biología": [2, 0], "Física": [1]}
     monkeypatch.setattr(message_database, "PAGE_BYTES_MAX", 20)
     assert database.recent_numbers() == {"Química": [3], "Biología": [2]}
+
+
+@pytest.mark.parametrize("name", [FILE, f"{FILE}-wal"])
+def test_message_written_to_a_deleted_file_is_not_acknowledged(tmp_path: Path, name: str) -> None:
+    replies: list[str] = []
+    with closing(DatabaseWorker(MessageDatabase(tmp_path, "chat"))) as worker:
+        (tmp_path / name).unlink()
+        worker.submit(lambda db: db.add(HELLO), replies.append)
+        assert select.select([worker.ready_fd], [], [], WITHIN_S)[0]
+        with pytest.raises(StoreFailed, match=r"disappeared while in use.*refill it"):
+            worker.deliver()
+    assert replies == []
