@@ -30,7 +30,7 @@ BackedUp = tuple[Path, list[dict[str, object]]]
 CLUSTER = ("--faculties", 1, "--profile", "slow")
 KILLS = 4
 PAGE = (REPOSITORY / "docs/operate/backup.md").read_text(encoding="utf-8")
-BACKUP, RESTORE, _ = examples_in(PAGE)
+BACKUP, RESTORE, *_ = examples_in(PAGE)
 
 
 def run_documented(example: Example, paths: Mapping[str, Path]) -> CompletedProcess[str]:
