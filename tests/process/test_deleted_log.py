@@ -44,3 +44,10 @@ def test_idle_server_of_a_nats_cluster_stops(tmp_path: Path) -> None:
         Path(server["data"]).rename(tmp_path / "moved")
         wait_for_exit(server["pid"])
         follow_remedy(running)
+
+
+def test_init_reports_a_new_log_in_an_existing_directory(tmp_path: Path) -> None:
+    assert aulario("init", "--dir", tmp_path / "c", "--faculties", 1).returncode == 0
+    (tmp_path / "c/server-b/data.mdb").unlink()
+    for outcome in (": created", ": already exists"):
+        assert outcome in aulario("init", "--only", "b", "--dir", tmp_path / "c").stdout

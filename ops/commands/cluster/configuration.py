@@ -170,6 +170,7 @@ def _create_data_directories(config: ClusterConfig, directory: Path, *, data_onl
 
 
 def _init_server(directory: Path, name: str) -> None:
+    from es.log.lmdb_log import has_log
     from nodes.replication.datadir import initialise_server
     from ops.log.subprocess_reader import call_in_child_process
 
@@ -178,7 +179,7 @@ def _init_server(directory: Path, name: str) -> None:
         raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
     config = load_next_start_config(directory)
     server = config.server(name)
-    exists = server.data.exists()
+    exists = has_log(server.data)
     with lock_cluster_directory(directory):
         if exists:
             call_in_child_process(server.data, partial(initialise_server, config, server))
