@@ -13,6 +13,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final, NamedTuple
 
+from es.atomic_files import create_directory
 from es.durable_files import flush_directory
 from es.errors import EsError, LogDamaged, LogError, LogMissing, WrongCluster
 from es.log.base import LogWrite, NodeIdentity
@@ -120,7 +121,7 @@ def initialise_witness(config: ClusterConfig, generation: int | None = None) -> 
     Raises OSError or LogWriteFailed.
     """
     data = config.witness.data
-    data.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_directory(data, 0o700)
     if register_path(data).exists():
         return
     if generation is None:
@@ -284,7 +285,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
     absent = tuple(
         server.name for server in config.servers if server.name not in {member.node for member in local_knowledge}
     )
-    config.witness.data.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_directory(config.witness.data, 0o700)
     lock = DirectoryLock(config.witness.data)
     try:
         path = register_path(config.witness.data)
@@ -325,6 +326,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
 def _delete_exported_registers(config: ClusterConfig) -> None:
     """Delete the membership records saved by `export_registers`, so that a later rebuild cannot use outdated ones."""
     shutil.rmtree(config.witness.data / KNOWN, ignore_errors=True)
+    flush_directory(config.witness.data)
 
 
 def _register_copies_of(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters, int]]:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
 
+from es.atomic_files import create_directory
 from es.codec import HASH_BYTES
 from es.durable_files import flush_directory
 from es.errors import LogDamaged, LogError, LogWriteFailed
@@ -37,7 +38,7 @@ def create(path: Path, record: bytes) -> None:
     """Write the witness's first membership record. Raises LogError if the file already exists."""
     if path.exists():
         raise LogError(f"{path} already exists")
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_directory(path.parent, 0o700)
     save(path, record)
 
 

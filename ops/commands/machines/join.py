@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 
 import click
 
-from es.atomic_files import copy_directory, copy_file, create_directory
+from es.atomic_files import copy_directory, copy_file
 from nodes.config.cluster import ClusterConfig, ConfigError
 from nodes.config.file import load
 from nodes.replication.datadir import initialise_server, initialise_witness
@@ -116,7 +116,6 @@ def _install_bundle(contents: Path, config: ClusterConfig, machine: ClusterMachi
         else:
             initialise_server(config, server)
     if machine.has_witness:
-        create_directory(config.witness.data, 0o700)
         generation = contents / bundle.GENERATION
         initialise_witness(config, int(generation.read_bytes()) if generation.exists() else None)
     for faculty in machine.faculties:
