@@ -152,8 +152,9 @@ class BackupRole:
             self.level_us = now_us
         if (beacon.head_seq, beacon.head_hash) == (head.seq, head.hash):
             self.matched = head
-            # Log time may jump at an epoch's first batch. A takeover without that batch would shorten holds (R13).
-            if head.epoch == node.epoch:
+            # A takeover measures the outage from this time (R13). Holds would be shortened if the primary could not
+            # commit then, or if this node lacked the epoch's first batch, at which log time may jump.
+            if beacon.commit_seq == head.seq and head.epoch == node.epoch:
                 node.last_ts_us = max(node.last_ts_us, beacon.ts_us)
         elif beacon.head_seq > head.seq:
             self._record_gap(now_us)

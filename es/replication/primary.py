@@ -94,7 +94,7 @@ class PrimaryRole:
     """The state of a primary: it decides requests, replicates batches and releases replies once they commit.
 
     Attributes:
-        opened: Whether the first batch of this period as primary has committed.
+        opened: Whether the first batch of this period as primary has committed, and `min_copies` has been met.
         pending: The member that is joining the in-sync set, if any. Commits already wait for it (R4).
         leaves: Whether a handover is in progress. No new requests are accepted meanwhile (R11).
         heir: The successor in a handover: a node that is known to have the whole log.
@@ -338,8 +338,9 @@ class PrimaryRole:
                     copy_count = self.copies_of(in_flight.batch.last_seq)
                     node.out.append(SendAnswers(in_flight.batch, copy_count, in_flight.answers, in_flight.sealed_us))
             node.chain.evict_committed(commit_seq)
-            if not self.opened and commit_seq >= self._first_batch_end_seq:
-                self.opened = True
+        # Clients resend their requests when a new primary opens, so it must be able to accept them by then.
+        if not self.opened and node.commit_seq >= self._first_batch_end_seq and self.shortage_since_us is None:
+            self.opened = True
         self.flush(now)
         self._seek_successor(now)
 
@@ -616,15 +617,21 @@ class PrimaryRole:
         if self.shortage_since_us is None:
             if 1 + len(backups) < node.min_copies:
                 self.shortage_since_us = now_us
+                # This small extension cannot commit, so a backup that takes over counts the outage from here (R13).
+                self._pending_extension_us += node.timing.beacon_us
+                self._log_pending_extension(now)
             return
         # A new epoch or a pause restarts the timeouts of dead backups too, so only an acknowledgement ends a shortage.
         heard = {member for member, peer in self.peers.items() if now_us - peer.heard_us <= node.timing.shrink_us}
         if 1 + len(backups & heard) >= node.min_copies:
             self._schedule_deadline_extension(self._stall_duration_us(now_us), now)
             self.shortage_since_us = None
-            # Log the extension at once, because a successor would not know of the shortage.
-            if self._pending_extension_us and self.open_batch is None:
-                self._start_batch(now)
+            self._log_pending_extension(now)
+
+    def _log_pending_extension(self, now: ClockReading) -> None:
+        """Log the extension without waiting for a request, because a successor would not know of it."""
+        if self._pending_extension_us and (self.open_batch is None or not self.open_batch.entries):
+            self._start_batch(now)
 
     def _find_late_members(self, now_us: int) -> set[Member]:
         departed_members = self._replaced_members | self._departed_members.keys()

@@ -96,9 +96,22 @@ def test_holds_are_postponed_by_the_length_of_the_shortage(shortage_ms, afterwar
         f"crash b; gone b a; run {shortage_ms}; restart b; run 300; log b OutageExtended; {afterwards}; "
         f"accept t1 at {primary}; run 20",
     )
-    [extension_us] = re.findall(r"OutageExtended \((\d+),\)", trace)
+    [_first_extension_us, extension_us] = re.findall(r"OutageExtended \((\d+),\)", trace)
     assert shortage_ms <= int(extension_us) / 1_000 <= shortage_ms + 300
     assert "says ACCEPTED" in trace
+
+
+@pytest.mark.parametrize(
+    ("cluster", "fault"),
+    [("min_copies 2", "pause b 20100"), ("min_copies 2", "cut b -> a"), ("min_copies 3; servers a b c", "crash c")],
+)
+def test_holds_survive_a_failover_during_a_shortage(cluster, fault):
+    trace = run(
+        f"application rooms; {cluster}; run 1000; reserve t1 1 0 at a; run 20",
+        f"{fault}; run 20000; crash a; run 1500; mend; restart a; restart {'c' if 'crash' in fault else 'b'}; "
+        "await b 1000; accept t1 at b; run 20",
+    )
+    assert "b says ACCEPTED" in trace
 
 
 def test_a_hold_that_is_due_just_after_the_loss_does_not_expire():

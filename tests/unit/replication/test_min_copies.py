@@ -8,9 +8,9 @@ from es.testing.example_ledger import Credit
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code, register
 
 
-def new_primary():
+def new_primary(in_sync=(A, B)):
     driver = Driver(min_copies=2)
-    driver.deliver(Registered(register(1, A, A, B), 0))
+    driver.deliver(Registered(register(1, A, *in_sync), 0))
     driver.fsync()
     driver.grant_swap()
     driver.fsync()
@@ -34,12 +34,11 @@ def test_r20_a_new_log_queues_its_first_request_until_the_backup_has_it():
     assert driver.copies() == [2]
 
 
-def test_r20_an_idle_primary_reports_how_long_it_has_refused_requests():
-    driver = serving_primary()
-    driver.collect(driver.replica.on_peer_gone("b", driver.now))
+def test_r20_a_lone_primary_reports_how_long_it_has_refused_requests_although_no_batch_waits():
+    driver = new_primary(in_sync=[A])
     assert refusal_code(driver.replica.read_position("reader", driver.now)) == "NOT_ACTIVE"
     driver.run_for(3_000)
-    assert driver.published() == []
+    assert driver.replica.node.commit_seq == driver.head_seq
     assert driver.replica.commit_wait_us(driver.now) == 3_000_000
 
 
