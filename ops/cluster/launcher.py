@@ -91,7 +91,7 @@ def running_cluster(
     On a joined machine, start only its processes, and yield once they respond: the other machines may start later.
 
     surroundings: Returns the launch options for a process name.
-    whole: If False, start without servers and faculties whose data is damaged, as long as one server can serve.
+    whole: If False, start without servers and faculties whose data is damaged, as long as the others can serve.
     shared: Run the faculties in as few processes as the open file limit allows.
     preload: Modules to import while the processes start, for a process that the caller will start next.
     on_slow_start: If given, a slow start does not fail, and this function receives a warning every minute.
@@ -184,6 +184,17 @@ class _FailedProcesses:
                 required_processes, "; the other servers may lack committed events, so none can become primary"
             )
 
+    def require_min_copies(self, servers: Iterable[Mapping[str, Any]]) -> None:
+        """Raise `OperationError` if the primary waits for more copies than the servers that started can provide."""
+        started_count = len(self._server_processes.difference(self.names))
+        for server in servers:
+            if server["lacks_copies"] and started_count < server["min_copies"]:
+                raise self._startup_error(
+                    self._server_processes,
+                    f"; too few servers remain for min_copies, but server {server['name']} is in sync: "
+                    "repair or rebuild each failed server, stop it, and run `aulario up` again",
+                )
+
     def _startup_error(self, servers: Set[str], consequence: str = "") -> OperationError:
         failures = [self._supervisor.exit_error(name) for name in self.names if name in servers]
         return OperationError(f"{'; '.join(map(str, failures))}{consequence}", failures[0].kind)
@@ -231,6 +242,7 @@ def _start_cluster(
     def why_not_ready() -> str | None:
         ready_status.update(fetch_cluster_status(config))
         failed_processes.require_in_sync_server(ready_status.get("witness", {}).get("in_sync") or ())
+        failed_processes.require_min_copies(ready_status["servers"])
         other_processes = failed_processes.status_without_failed(ready_status)
         return failed_processes.append_errors_to_reason(
             describe_pid_mismatches(other_processes, supervisor.pids()) or why_cluster_not_ready(other_processes)

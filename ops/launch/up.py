@@ -140,7 +140,7 @@ def up(
     exit, it is the exit code of the last one.
 
     If a server or faculty cannot start because of its data (a damaged log, an outdated copy), the others
-    still start, and the remedy is printed to stderr.
+    still start if min_copies allows it, and the remedy is printed to stderr.
 
     With --restart, a process that dies is restarted after a second. The delay grows if it keeps dying,
     up to half a minute. A process that exits because of invalid configuration (exit code 2) or a log

@@ -60,6 +60,7 @@ def test_a_pair_refuses_requests_until_a_lost_disk_is_refilled(tmp_path, lost_ro
         assert refused.returncode == 3
         assert "min_copies is 2" in refused.stdout + refused.stderr
         wait_for(lambda: causes(directory).keys() - {"no_time_zone"} == {"process_down", "too_few_copies"}, "causes")
+        assert "min_copies" in aulario("switchover", "--dir", directory).stderr
         least_s = time.monotonic() - noticed_s
         assert (
             least_s
@@ -92,6 +93,26 @@ def test_lowering_the_setting_lets_the_survivor_continue_alone(tmp_path):
 
         running.start_process("server", primary["name"])
         wait_for(lambda: "min_copies" in causes(directory).get("settings_differ", ""), "a report of the difference")
+
+
+def test_up_explains_that_too_few_servers_can_start_and_its_remedy_works(tmp_path):
+    directory = create_cluster(tmp_path)
+    with cluster(directory, "--profile", "slow") as running:
+        assert booked_copies(directory, "Historia") == 2
+    with (directory / "server-b/data.mdb").open("r+b") as file:
+        file.write(bytes(16_384))
+    process = aulario("up", "--dir", directory, "--no-web")
+    assert process.returncode == 4
+    assert "too few servers remain for min_copies, but server a is in sync" in process.stderr
+
+    running.start_process("server", "b", "--rebuild")
+    try:
+        running.wait_alive(running.config.server("b").http)
+    finally:
+        running.stop_process()
+    with cluster(directory, "--profile", "slow"):
+        assert booked_copies(directory, "Química") == 2
+        assert "Historia" in aulario("allocations", "--dir", directory).stdout
 
 
 @pytest.mark.parametrize(

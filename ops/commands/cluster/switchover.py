@@ -41,6 +41,8 @@ def switchover(directory: Path, config_file: Path | None) -> None:
     config = load_configuration(directory, config_file)
     cluster_status = fetch_cluster_status(config)
     primary = _find_primary(cluster_status)
+    if any(server["lacks_copies"] for server in ([primary] if primary else cluster_status["servers"])):
+        raise OperationError("fewer than min_copies servers are in sync and responding: see aulario status", REFUSED)
     if primary is None:
         raise OperationError("the cluster has no primary: see aulario status", UNREACHABLE)
     name = primary["name"]
