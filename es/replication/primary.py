@@ -528,7 +528,7 @@ class PrimaryRole:
         Only replies to this or a later heartbeat can select the successor. An older reply is not enough, because the
         backup's disk may have lost data since it was sent.
         """
-        if self.leaves and self._handover_stamp is None and self._is_drained:
+        if self.leaves and self.opened and self._handover_stamp is None and self._is_drained:
             self._handover_stamp = self._beacons.next_stamp(now.boot_us)
             self._emit_beacon(now)
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from es.replication.messages import CompareAndSwap, Member, Registered, sorted_members
+from es.replication.messages import CompareAndSwap, Leaving, Member, Registered, sorted_members
 from es.replication.witness import Witness
 from es.testing.example_ledger import Credit
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code, register
 
 
-def new_primary(in_sync=(A, B)):
-    driver = Driver(min_copies=2)
+def new_primary(in_sync=(A, B), min_copies=2):
+    driver = Driver(min_copies=min_copies)
     driver.deliver(Registered(register(1, A, *in_sync), 0))
     driver.fsync()
     driver.grant_swap()
@@ -78,3 +78,12 @@ def test_r16_a_claim_may_keep_a_server_that_is_no_longer_configured_but_that_ser
     for claimant in (deleted, B):
         witness.step(CompareAndSwap(CLUSTER, 1, claimant, claimant, sorted_members(B, deleted), "", now_us), now_us)
     assert witness.register == register(2, B, B, deleted)
+
+
+def test_r20_a_primary_that_has_committed_but_not_opened_does_not_hand_over():
+    driver = new_primary(min_copies=3)
+    driver.ack_beacon()
+    driver.collect(driver.replica.leave(driver.now))
+    driver.ack_beacon()
+    driver.repeat_register()
+    assert driver.sent(Leaving) == []
