@@ -17,9 +17,10 @@ from ops.services.plans import Actor
 def import_sections(writer: Writer, call: ImportCall) -> dict[str, Any]:
     sender = writer.load_settings()
     key, config = sender.caller.key or OPERATOR, sender.config
-    log, actor, sections = LocalImportLog(writer.cluster), Actor.with_key(key), call.to_sections()
-    log.query(partial(check_term, config, call.term))
-    faculty_ids = section_import.check_sections(log, config, actor, sections)
+    log, actor, sections = LocalImportLog(writer.log), Actor.with_key(key), call.to_sections()
+    history = writer.log.current()
+    check_term(config, call.term, history)
+    faculty_ids = section_import.check_sections(history, config, actor, sections)
     run_import = partial(section_import.import_sections, log, config, lambda: actor, sections)
     if call.plan:
         return import_fields(run_import(None))

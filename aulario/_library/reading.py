@@ -1,7 +1,7 @@
 """Internal: read bookings and events, in the worker process."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -12,16 +12,16 @@ from aulario._library.process import decode_events
 from aulario._library.results import Event
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError
+from ops.log.local_log import LocalLog, empty_history
 from ops.log.log_coverage import incomplete_log_warning
 from ops.log.log_point import TimePoint, parse_log_point
 from ops.log.log_source import LogSource
 from ops.log.logged_zone import use_logged_zone
-from ops.log.most_recent_log import query_log, select_log_source
 from ops.log.reader import replay_committed_events, resolve_log_directory
 from ops.log.subprocess_reader import call_in_child_process, iterate_in_child_process
 from ops.services.client_calls.arguments import BookingsCall, EventsCall, MeetingsCall
 from ops.services.client_calls.listing import check_filters, list_bookings, list_meetings
-from projections.rooms.history.store import RequestHistory
+from ops.services.errors import InvalidInput
 
 
 @contextmanager
@@ -36,20 +36,29 @@ def checking(argument: str) -> Iterator[None]:
 class Reader:
     def __init__(self, cluster: ClusterOptions) -> None:
         self.cluster = cluster
+        self.log = LocalLog(lambda: self.cluster.load_configuration(), cluster.data_dir)  # a writer replaces `cluster`
         self._event_chunks: Iterator[EventChunk] | None = None
 
     @staticmethod
     def of_log(path: Path) -> "Reader":
         with checking("path"):
-            return Reader(ClusterOptions(path, data_dir=resolve_log_directory(path), cache={}))
+            return Reader(ClusterOptions(path, data_dir=resolve_log_directory(path)))
 
     def bookings(self, call: BookingsCall) -> list[dict[str, Any]]:
-        source = self._current_log()
+        if call.at is None:
+            history, _ = self.log.longest(require_current)
+            check_filters(history, call)
+            return list_bookings(history, call)
+        source = self._current_log()  # a past state is built in a child, so that its memory is returned
         use_logged_zone(self.cluster)
         return call_in_child_process(source.data_dir, partial(_read_bookings, source, call))
 
     def meetings(self, call: MeetingsCall) -> list[dict[str, Any]]:
-        return query_log(self.cluster, self._current_log(), RequestHistory(), partial(list_meetings, call))
+        if call.at is not None and (history := self.log.kept()):
+            with suppress(InvalidInput):  # the event or the booking may be newer than this history
+                return list_meetings(call, history)
+        history, _ = self.log.longest(require_current)
+        return list_meetings(call, history)
 
     def next_events(self, call: EventsCall) -> list[Event]:
         """Answer a program that still runs the client of release 0.5.0, which knows no chunks and no new errors."""
@@ -74,15 +83,15 @@ class Reader:
         return chunk
 
     def _current_log(self) -> LogSource:
-        with select_log_source(self.cluster) as source:
+        with self.log.select() as source:
             require_current(source)
             return source
 
 
 def _read_bookings(source: LogSource, call: BookingsCall) -> list[dict[str, Any]]:
     with checking("at"):
-        point = None if call.at is None else parse_log_point(str(call.at))
-        history = replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq, point)
+        point = parse_log_point(str(call.at))
+        history = replay_committed_events(source.data_dir, empty_history(), source.replicated_seq, point)
     if isinstance(point, TimePoint) and not source.replicas:  # a backup or copy may end before that time
         problem = incomplete_log_warning(source.data_dir, source.replicated_seq, (), point)
         if problem:

@@ -2,7 +2,6 @@
 
 import pickle
 import time
-from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -13,14 +12,13 @@ from aulario._library.reading import Reader, checking
 from nodes.rooms import principals
 from nodes.rooms.client.sender import Sender
 from ops.config.cluster_options import ClusterOptions
-from ops.log.committed_history import read_once_committed
 from ops.log.reader import is_standalone_log
 from ops.services.bookings.book import plan_booking
 from ops.services.bookings.hold import plan_hold, plan_hold_answer
 from ops.services.client_calls import changes
 from ops.services.client_calls.arguments import WriteCall, argument_of_field, require_faculty
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import Actor, CommandPlan, LocalHistory
+from ops.services.plans import Actor, CommandPlan
 from ops.services.server_requests import command_to_request
 from projections.rooms.commands import CorrectPlacements, Release
 
@@ -39,21 +37,19 @@ class Writer(Reader):
     def __init__(self, path: Path, operator: str) -> None:
         if is_standalone_log(path):
             raise InvalidArgument(f"path: {path} is a backup or a data directory; read it with open_log")
-        super().__init__(
-            ClusterOptions(path.parent, path, cache={}) if path.is_file() else ClusterOptions(path, cache={})
-        )
+        super().__init__(ClusterOptions(path.parent, path) if path.is_file() else ClusterOptions(path))
         with checking("operator"):
             self._operator = principals.principal(operator) if operator else None
         self.load_settings()
 
     def book(self, call: WriteCall) -> dict[str, Any]:
         actor = self._actor_for(call.faculty)
-        request = plan_booking(LocalHistory(self.cluster), self._sender.config, actor, call.to_booking()).command
+        request = plan_booking(self.log.current, self._sender.config, actor, call.to_booking()).command
         return changes.booked_fields(call, request, self._sender.request_rooms(call.faculty, request))
 
     def hold(self, call: WriteCall) -> dict[str, Any]:
         actor = self._actor_for(call.faculty)
-        plan = plan_hold(LocalHistory(self.cluster), self._sender.config, actor, call.to_booking())
+        plan = plan_hold(self.log.current, self._sender.config, actor, call.to_booking())
         return changes.result_fields(call, self._sender.send(plan.command, plan.role))
 
     def confirm(self, call: WriteCall) -> dict[str, Any]:
@@ -67,11 +63,11 @@ class Writer(Reader):
 
     def plan_change(self, call: WriteCall) -> str:
         actor = self._actor_for(call.faculty)
-        return _encode_plan(call, changes.plan_change(LocalHistory(self.cluster), actor, call))
+        return _encode_plan(call, changes.plan_change(self.log.current, actor, call))
 
     def plan_release(self, call: WriteCall) -> str:
         actor = self._actor_for(call.faculty)
-        return _encode_plan(call, changes.plan_release(LocalHistory(self.cluster), actor, call))
+        return _encode_plan(call, changes.plan_release(self.log.current, actor, call))
 
     def send_change(self, call: SendCall) -> dict[str, Any]:
         planned, command, problem = pickle.loads(bytes.fromhex(call.plan))
@@ -79,9 +75,8 @@ class Writer(Reader):
         fields = changes.result_fields(planned, answer)
         if problem and answer.receipt is None:
             raise InvalidArgument(problem)
-        if fields["status"] == changes.CHANGED:
-            read = partial(changes.effect_fields, planned, command, answer.receipt.seq if answer.receipt else 0)
-            fields |= read_once_committed(self.cluster, answer.receipt, read) or {}
+        if fields["status"] == changes.CHANGED and (history := self.log.after(answer.receipt)):
+            fields |= changes.effect_fields(planned, command, answer.receipt.seq if answer.receipt else 0, history)
         return fields
 
     def load_settings(self) -> Sender:

@@ -26,10 +26,11 @@ import mmap
 import os
 import struct
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from errno import EACCES, EPERM
 from hashlib import sha256
+from itertools import chain
 from pathlib import Path
 from typing import TypeVar
 
@@ -222,7 +223,7 @@ class LmdbLog(EventLog):
         item = self._raw_batch_at(seq)
         if item is None:
             return None
-        batch_stamp = self._decode_and_verify(decode_stamp, *item)
+        batch_stamp = _decode_and_verify(self._path, decode_stamp, *item)
         return batch_stamp if seq <= batch_stamp.last_seq else None
 
     def _raw_batch_at(self, seq: int) -> tuple[bytes, bytes] | None:
@@ -232,14 +233,14 @@ class LmdbLog(EventLog):
             return cursor.item() if _seek_at_or_before(cursor, seq) else None
 
     def batches(self, from_seq: int = 1) -> Iterator[Batch]:
-        batch: Batch | None = None
-        while chunk := self._read_chunk(max(from_seq, 1), batch):
-            for item in chunk:
-                next_batch = self._decode(*item)
-                if batch is not None and (link_error := find_link_error(head_of(batch), next_batch)):
-                    raise self._damage_error(link_error)
-                batch = next_batch
-                yield batch
+        return decode_stored_batches(self._path, chain.from_iterable(self.stored_chunks(from_seq)))
+
+    def stored_chunks(self, from_seq: int = 1) -> Iterator[Sequence[tuple[bytes, bytes]]]:
+        """Yield the keys and values of `batches`, unchecked, for `decode_stored_batches` in any process."""
+        previous = None
+        while chunk := self._read_chunk(max(from_seq, 1), previous):
+            previous = chunk[-1]
+            yield chunk
 
     def find_batches_containing(self, text: bytes, last_seq: int) -> list[Batch]:
         """Return the batches that begin by `last_seq` and whose encoding contains `text`. No other batch is decoded."""
@@ -398,7 +399,7 @@ class LmdbLog(EventLog):
             except lmdb.MapResizedError:
                 self._environment.set_mapsize(0)
 
-    def _read_chunk(self, from_seq: int, previous_batch: Batch | None) -> Sequence[tuple[bytes, bytes]]:
+    def _read_chunk(self, from_seq: int, previous_batch: tuple[bytes, bytes] | None) -> Sequence[tuple[bytes, bytes]]:
         """Read the next chunk of stored batches, starting after `previous_batch` or, if that is None, at `from_seq`.
 
         The result is empty if a truncation has removed `previous_batch`.
@@ -409,8 +410,8 @@ class LmdbLog(EventLog):
             if previous_batch is None:
                 has_more = self._seek_containing(cursor, from_seq)
             else:
-                has_more = cursor.set_key(_key.pack(previous_batch.first_seq))
-                has_more = has_more and cursor.value()[:HASH_BYTES] == previous_batch.hash and cursor.next()
+                key, value = previous_batch
+                has_more = cursor.set_key(key) and cursor.value()[:HASH_BYTES] == value[:HASH_BYTES] and cursor.next()
             while has_more and len(chunk) < CHUNK_BATCHES_MAX and size < CHUNK_BYTES_MAX:
                 chunk.append(cursor.item())
                 size += len(chunk[-1][1])
@@ -429,21 +430,7 @@ class LmdbLog(EventLog):
         return False
 
     def _decode(self, key: bytes, value: bytes) -> Batch:
-        return self._decode_and_verify(decode_batch, key, value)
-
-    def _decode_and_verify(self, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
-        """Decode a stored batch with `read` and verify its hash and key. Raise `LogDamaged` on a mismatch."""
-        try:
-            decoded_value = read(value[HASH_BYTES:])
-        except RemoteProtocolError as error:
-            raise self._damage_error(f"at seq {_first_seq_from_key(key)}: {error}") from error
-        if decoded_value.hash != value[:HASH_BYTES]:
-            raise self._damage_error(f"the batch at seq {_first_seq_from_key(key)} does not match its hash")
-        if decoded_value.first_seq != _first_seq_from_key(key):
-            raise self._damage_error(
-                f"the batch of seq {decoded_value.first_seq} is stored at seq {_first_seq_from_key(key)}"
-            )
-        return decoded_value
+        return _decode_and_verify(self._path, decode_batch, key, value)
 
     def _read_meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
         stored_value = txn.get(name, db=self._meta_db)
@@ -456,6 +443,32 @@ class LmdbLog(EventLog):
 
     def _damage_error(self, description: str) -> LogDamaged:
         return log_damaged_error(self._path, description)
+
+
+def decode_stored_batches(path: Path, items: Iterable[tuple[bytes, bytes]]) -> Iterator[Batch]:
+    """Decode and verify consecutive batches of the log in `path`, without opening it. Raise `LogDamaged`."""
+    previous = None
+    for item in items:
+        batch = _decode_and_verify(path, decode_batch, *item)
+        if previous is not None and (link_error := find_link_error(head_of(previous), batch)):
+            raise log_damaged_error(path, link_error)
+        previous = batch
+        yield batch
+
+
+def _decode_and_verify(path: Path, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
+    """Decode a stored batch with `read` and verify its hash and key. Raise `LogDamaged` on a mismatch."""
+    try:
+        decoded_value = read(value[HASH_BYTES:])
+    except RemoteProtocolError as error:
+        raise log_damaged_error(path, f"at seq {_first_seq_from_key(key)}: {error}") from error
+    if decoded_value.hash != value[:HASH_BYTES]:
+        raise log_damaged_error(path, f"the batch at seq {_first_seq_from_key(key)} does not match its hash")
+    if decoded_value.first_seq != _first_seq_from_key(key):
+        raise log_damaged_error(
+            path, f"the batch of seq {decoded_value.first_seq} is stored at seq {_first_seq_from_key(key)}"
+        )
+    return decoded_value
 
 
 def log_damaged_error(path: Path, what: str) -> LogDamaged:

@@ -132,7 +132,6 @@ MOVED: Final = {
     "ops.log.event_lines": "ops.commands.log.event_summaries",
     "ops.log.event_summaries": "ops.commands.log.event_summaries",
     "ops.log.event_table": "ops.commands.log.event_table",
-    "ops.log.longest": "ops.log.most_recent_log",
     "ops.log.news": "ops.log.update_stream",
     "ops.log.receipts": "ops.log.saved_results",
     "ops.log.replica_tailer": "ops.commands.log.replica_tailer",

@@ -6,7 +6,7 @@ import functools
 import os
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load
@@ -29,16 +29,12 @@ def load_configuration(directory: Path, config_file: Path | None) -> ClusterConf
 
 
 class ClusterOptions(NamedTuple):
-    """The options that select a cluster: `--dir`, `--config` and, for commands that can read a single log, DATA_DIR.
-
-    With a `cache`, the request history is kept between queries of the log.
-    """
+    """The options that select a cluster: `--dir`, `--config` and, for commands that can read one log, DATA_DIR."""
 
     directory: Path
     config_file: Path | None = None
     data_dir: Path | None = None
     cached_configuration: Callable[[], ClusterConfig] | None = None
-    cache: dict[str, Any] | None = None
 
     @property
     def cluster_flag(self) -> str:

@@ -20,7 +20,7 @@ from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.config.directory import config_in_force, config_path
 from ops.config.local_servers import remote_host_of_unused_copy
-from ops.config.time_zone import initial_zone, set_display_zone, set_logged_zone
+from ops.config.time_zone import set_display_zone
 from ops.errors import UNREACHABLE, USAGE, OperationError
 from ops.log.backup_directory import LOG, check_backup_is_complete, find_backup_of_log, is_backup
 from ops.log.commit_points import CommittedEvent, commit_points
@@ -96,43 +96,23 @@ def replay_committed_events(
 
     Start from the server's snapshot unless it is newer than that. Signatures are not checked.
     """
-    apply_updates(projection, read_updates(data_dir, projection, held, at))
-    if at is None:
-        use_zone_of_history(projection)
+    with open_log_readonly(data_dir) as log:
+        check_backup_is_complete(data_dir, log)
+        end_seq = last_seq_to_read(log, held, at)
+        if snapshot := find_snapshot(data_dir, log, projection, end_seq):
+            restore(projection, snapshot)
+        for batch in read_batches_until(log, projection.seq + 1, end_seq):
+            projection.apply(batch)
     return projection
 
 
-def use_zone_of_history(projection: Projection) -> None:
-    """Display times in the logged zone, if this read model is a request history that has one."""
-    directory = getattr(projection, "directory", None)
-    if zone := getattr(directory, "time_zone", None):
-        set_logged_zone(zone)
-
-
-def read_updates(
-    data_dir: Path, projection: Projection, held: int = 0, at: LogPoint | None = None
-) -> Iterator[Snapshot | Batch]:
-    """Yield the batches that a read model lacks, preceded by the server's snapshot if the read model is empty."""
-    with open_log_readonly(data_dir) as log:
-        check_backup_is_complete(data_dir, log)
-        seq, end_seq = projection.seq, last_seq_to_read(log, held, at)
-        if not seq:
-            with suppress(SnapshotUnusable):
-                snapshot = SnapshotFiles(data_dir, ()).read(projection)
-                if snapshot.seq <= end_seq and snapshot.belongs_to(log):
-                    seq = snapshot.seq
-                    yield snapshot
-        yield from read_batches_until(log, seq + 1, end_seq)
-
-
-def apply_updates(projection: Projection, updates: Iterable[Snapshot | Batch]) -> None:
-    if hasattr(projection, "zone"):  # the request history, which is slow to import
-        projection.zone = initial_zone()
-    for update in updates:
-        if isinstance(update, Snapshot):
-            restore(projection, update)
-        else:
-            projection.apply(update)
+def find_snapshot(data_dir: Path, log: LmdbLog, projection: Projection, end_seq: int) -> Snapshot | None:
+    """Return the server's snapshot of this kind of read model, unless it is unusable or newer than `end_seq`."""
+    with suppress(SnapshotUnusable):
+        snapshot = SnapshotFiles(data_dir, ()).read(projection)
+        if snapshot.seq <= end_seq and snapshot.belongs_to(log):
+            return snapshot
+    return None
 
 
 def last_seq_to_read(log: LmdbLog, held: int = 0, log_point: LogPoint | None = None) -> int:
@@ -145,14 +125,18 @@ def last_seq_to_read(log: LmdbLog, held: int = 0, log_point: LogPoint | None = N
 
 
 def read_batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:
-    """Yield the batches from the one that starts at `from_seq` up to exactly the event `end_seq`.
+    return limit_batches(log.batches(from_seq), from_seq, end_seq)
+
+
+def limit_batches(batches: Iterable[Batch], from_seq: int, end_seq: int) -> Iterator[Batch]:
+    """Yield the batches, of which the first starts at `from_seq`, up to exactly the event `end_seq`.
 
     If that event is inside a batch, the batch is cut after it but keeps its hash. Later batches are not decoded, so a
     damaged log can be read up to the damage. Raise LogDamaged.
     """
     if from_seq > end_seq:
         return
-    for batch in log.batches(from_seq):
+    for batch in batches:
         if batch.last_seq >= end_seq:
             yield batch._replace(entries=batch.entries[: end_seq - batch.first_seq + 1], last_seq=end_seq)
             return

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from functools import partial
 from pathlib import Path
 from traceback import format_exception
@@ -87,7 +87,7 @@ class SubprocessIterator(Generic[_Item]):
         )
 
 
-def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
+def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) -> Generator[_Item, None, None]:
     """Yield the items that `read()` yields in a child process (see `SubprocessIterator`).
 
     SIGINT and SIGTERM end both processes with status 130, even if a shell started the command in the background.

@@ -57,12 +57,11 @@ def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
     settings = fetch_logged_settings(config)
     if settings is None:
         # These are slow to import, and rarely needed.
+        from ops.log.local_log import LocalLog
         from ops.log.logged_settings import logged_settings_from_history
-        from ops.log.most_recent_log import query_local_log
-        from projections.rooms.history.store import RequestHistory
 
         with suppress(OperationError, LogError, OSError):
-            settings = query_local_log(cluster, RequestHistory(), logged_settings_from_history)
+            settings = logged_settings_from_history(LocalLog(cluster.load_configuration, cluster.data_dir).stored())
     settings = settings or LoggedSettings()
     set_logged_zone(settings.time_zone)
     return replace(config, logged=settings)

@@ -8,7 +8,7 @@ from nodes.rooms import principals
 from nodes.rooms.principals import REQUESTER, Principal
 from ops.errors import REFUSED, USAGE, OperationError
 from ops.services.errors import InvalidInput
-from ops.services.plans import Actor, CommandPlan, HistorySource
+from ops.services.plans import Actor, CommandPlan, ReadHistory
 from ops.text.formatting import printable_text
 from projections.rooms.directory.events import AllBindingsCleared, BindingCleared, PersonRemoved, RolesAssigned
 
@@ -39,12 +39,12 @@ def plan_removal(actor: Actor, account: str, kept_grant_ids: Collection[str] = (
 
 
 def plan_unbinding(
-    history: HistorySource, actor: Actor, account: str | None
+    read_history: ReadHistory, actor: Actor, account: str | None
 ) -> CommandPlan[BindingCleared | AllBindingsCleared]:
     """Clear an account's binding, or with None every binding. Raises OperationError if the account has none."""
     operator = actor.operator_role()
     if account is None:
         return CommandPlan(AllBindingsCleared(), operator)
-    if not history.query(lambda loaded: loaded.directory.person(account).subject_hash):
+    if not read_history().directory.person(account).subject_hash:
         raise InvalidInput("account", "access.not_bound", {"account": account}, REFUSED)
     return CommandPlan(BindingCleared(account), operator)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Generic, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias, TypeVar
 
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
@@ -12,39 +12,12 @@ from ops.services.errors import Forbidden, InvalidInput
 from ops.text.translations import Translations, get_translations
 
 if TYPE_CHECKING:
-    from ops.config.cluster_options import ClusterOptions
     from projections.rooms.history.store import RequestHistory
 
 Command = TypeVar("Command", covariant=True)
-_Result = TypeVar("_Result")
 
-
-class HistorySource(Protocol):
-    """The request history, loaded on demand, so that a call that needs no log works on a machine without one."""
-
-    def query(self, read: Callable[[RequestHistory], _Result]) -> _Result:
-        """Return `read(history)`. It may run in a child process, so its result must be picklable."""
-
-
-class LoadedHistory(NamedTuple):
-    """A history that is in memory already, as in the web server."""
-
-    history: RequestHistory
-
-    def query(self, read: Callable[[RequestHistory], _Result]) -> _Result:
-        return read(self.history)
-
-
-class LocalHistory(NamedTuple):
-    """The history in this machine's log. A query raises LogOutdated if the log may lack confirmed events."""
-
-    cluster: ClusterOptions
-
-    def query(self, read: Callable[[RequestHistory], _Result]) -> _Result:
-        from ops.log.most_recent_log import query_current_log  # slow to import
-        from projections.rooms.history.store import RequestHistory
-
-        return query_current_log(self.cluster, RequestHistory(), read)
+ReadHistory: TypeAlias = Callable[[], "RequestHistory"]
+"""Return the history to a use case that needs it only sometimes, and so can work on a machine without a log."""
 
 
 class Actor(NamedTuple):

@@ -23,7 +23,7 @@ from ops.services.bookings.fields import BookingFields
 from ops.services.calendars.calendar_files import render_feed_calendar
 from ops.services.calendars.calendar_sections import select_feed_sections
 from ops.services.days import DayRange
-from ops.services.plans import Actor, LoadedHistory
+from ops.services.plans import Actor
 from ops.web.mail.messages import draft_messages
 from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.audit.checker import check_rooms
@@ -118,7 +118,7 @@ class Term:
 
     def change(self, days=None, during=(), restore=False, **fields):
         change = BookingChange(fields=BookingFields(**fields), days=days or DayRange(), during=during, restore=restore)
-        plan = plan_change(LoadedHistory(self.registrar.history), ACTOR, self.key, change, Attempt())
+        plan = plan_change(self.registrar.history, ACTOR, self.key, change, Attempt())
         assert isinstance(answer := self.registrar.driver.do(plan.command), TermChangeResult), answer
 
     def assign(self, accounts, is_selected):

@@ -11,17 +11,9 @@ from ops.cluster.grants.log import GrantLog
 from ops.cluster.grants.store import GrantStore
 from ops.commands.log.queries import warn_if_outdated
 from ops.commands.terminal.wrapping import echo
-from ops.config.time_zone import set_logged_zone
 from ops.config.web_address import local_web_interface
-from ops.log.log_source import (
-    LogSource,
-    choose_current_log,
-    choose_longest_log,
-)
-from ops.log.reader import path_for_crash_message, replay_committed_events
-from ops.log.subprocess_reader import call_in_child_process
+from ops.log.local_log import LocalLog
 from projections.rooms.directory.state import Directory
-from projections.rooms.history.store import RequestHistory
 
 
 def open_grant_log(config: ClusterConfig, *, asks_primary: bool = True) -> GrantLog:
@@ -29,17 +21,9 @@ def open_grant_log(config: ClusterConfig, *, asks_primary: bool = True) -> Grant
 
     An outdated log causes only a warning, because revocations and new tokens must work without a primary.
     """
-    logs = [server.data for server in config.servers if has_log(server.data)]
-
-    def read_directory() -> tuple[LogSource, Directory]:
-        source = choose_current_log(config, logs) if asks_primary else choose_longest_log(config, logs)
-        return source, replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq).directory
-
-    directory = Directory()
-    if logs:
-        source, directory = call_in_child_process(path_for_crash_message(logs), read_directory)
-        set_logged_zone(directory.time_zone)
-        warn_if_outdated(source)  # in this process, so that the command's later queries do not warn again
+    log, directory = LocalLog(lambda: config), Directory()
+    if any(has_log(server.data) for server in config.servers):
+        directory = (log.longest(warn_if_outdated)[0] if asks_primary else log.stored()).directory
     return GrantLog(config, directory, local_web_interface(config).name, invoking_user_name())
 
 

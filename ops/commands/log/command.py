@@ -28,6 +28,7 @@ from ops.commands.terminal.wrapping import echo, terminal_width
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import USAGE, OperationError
 from ops.log.event_criteria import ALL_EVENTS, EventCriteria
+from ops.log.local_log import empty_history
 from ops.log.log_source import LogSource
 from ops.log.reader import (
     committed_batches,
@@ -290,9 +291,8 @@ def _build_exporter(source: LogSource, convert: _Convert[_Event]) -> EventExport
     if convert is _export_batch_rows or terminal_width() is None:
         return EventExporter()
     from ops.commands.log.step_exporter import StepExporter
-    from projections.rooms.history.store import RequestHistory
 
-    return StepExporter(replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq))
+    return StepExporter(replay_committed_events(source.data_dir, empty_history(), source.replicated_seq))
 
 
 def _convert_events(

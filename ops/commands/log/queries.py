@@ -2,91 +2,55 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING
 
 import click
 
-from es.log.snapshot import Projection
-from nodes.process.preloading import freezing_new_objects
+from ops.commands.log.command_log import local_log
 from ops.commands.terminal.wrapping import echo, terminal_width
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import zone_name
 from ops.log.log_coverage import incomplete_log_warning, is_in_future
 from ops.log.log_point import LogPoint, TimePoint
 from ops.log.log_source import LogSource
-from ops.log.most_recent_log import query_log, select_log_source
-from ops.log.reader import open_log_readonly, replay_committed_events
 from ops.log.subprocess_reader import call_in_child_process
 from ops.text.formatting import format_timestamp
 
 if TYPE_CHECKING:
     from projections.rooms.history.store import RequestHistory
 
-_Result = TypeVar("_Result")
-_Projection = TypeVar("_Projection", bound=Projection)
-
 
 @contextmanager
 def open_log_source(cluster: ClusterOptions) -> Iterator[LogSource]:
-    """Choose the log as `select_log_source` does, and warn if it may be outdated."""
-    with select_log_source(cluster) as source:
+    """Choose the log as `LocalLog.select` does, and warn if it may be outdated."""
+    with local_log(cluster).select() as source:
         warn_if_outdated(source)
         yield source
 
 
-def query_longest_log(
-    cluster: ClusterOptions,
-    projection: _Projection,
-    read: Callable[[_Projection], _Result],
-    *,
-    quiet: bool = False,
-    at: LogPoint | None = None,
-    meeting_day: TimePoint | None = None,
-    show: Callable[[_Projection], None] | None = None,
-) -> _Result:
-    """Replay the log of `open_log_source` into an empty read model (projection), and return `read(projection)`.
+def longest_history(cluster: ClusterOptions) -> RequestHistory:
+    """Return the history, and only warn if it may be outdated."""
+    return local_log(cluster).longest(warn_if_outdated)[0]
 
-    With `at`, stop at that point. Both steps run in a child process. Warn if the log ends before `at`, or before the
-    end of a `meeting_day` that has begun. `quiet` omits only the line that names the log and its last event.
-    `show(projection)` then prints in the child, which saves sending a whole read model to its parent.
+
+def listed_history(
+    cluster: ClusterOptions, at: LogPoint | None = None, meeting_day: TimePoint | None = None
+) -> RequestHistory:
+    """Return the history up to `at`, and print which log was read.
+
+    Warn if it may be outdated, or ends before `at` or before the end of a `meeting_day` that has begun.
     """
-
-    def read_log() -> _Result:
-        with freezing_new_objects():  # the read model lives as long as this process
-            replay_committed_events(source.data_dir, projection, source.replicated_seq, at)
-        result = read(projection)
-        if not quiet:
-            with open_log_readonly(source.data_dir) as log:
-                last_batch = log.batch_at(projection.seq)
-            print_log_source(source, projection.seq, None if last_batch is None else last_batch.ts_us)
-        if at is not None:
-            warn_if_beyond_end(source, at)
-        elif meeting_day is not None and not is_in_future(meeting_day):
-            warn_if_beyond_end(source, meeting_day)
-        if show is not None:
-            show(projection)
-            sys.stdout.flush()
-        return result
-
-    with open_log_source(cluster) as source:
-        if quiet and at is None and meeting_day is None and show is None:
-            return query_log(cluster, source, projection, read)
-        return call_in_child_process(source.data_dir, read_log)
-
-
-class LongestHistory(NamedTuple):
-    """A `HistorySource` for changes that must work on a machine whose log is outdated. A query then only warns."""
-
-    cluster: ClusterOptions
-
-    def query(self, read: Callable[[RequestHistory], _Result]) -> _Result:
-        from projections.rooms.history.store import RequestHistory  # slow to import
-
-        return query_longest_log(self.cluster, RequestHistory(), read, quiet=True)
+    history, source = local_log(cluster).longest(warn_if_outdated, at)
+    print_log_source(source, history.seq, history.ts_us(history.seq) if history.seq else None)
+    if at is None and meeting_day is not None and not is_in_future(meeting_day):
+        at = meeting_day
+    if isinstance(at, TimePoint):
+        call_in_child_process(source.data_dir, partial(warn_if_beyond_end, source, at))
+    return history
 
 
 def print_log_source(source: LogSource, seq: int, ts_us: int | None) -> None:

@@ -15,6 +15,7 @@ from ops.config.time_zone import local_datetime, utc_datetime, zone_name
 from ops.errors import USAGE, OperationError
 from ops.log.event_criteria import EventCriteria
 from ops.log.event_selection import EventSelection
+from ops.log.local_log import empty_history
 from ops.log.log_source import LogSource
 from ops.log.reader import committed_batches, open_log_readonly, replay_committed_events
 from ops.text.events import build_event_row
@@ -22,7 +23,6 @@ from ops.text.formatting import format_timestamp
 from ops.text.output_formats import TABLE, XLSX, get_event_json_encoder
 from ops.text.translations import get_translations
 from projections.rooms.history.export import EventExporter, Row
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 
 COLUMNS: Final = ("seq", "time", "type", "who", "what", "reason")
@@ -37,7 +37,7 @@ _Matches: TypeAlias = tuple[EventSelection, Sequence[int], Iterable[Batch]]
 
 def find_matches(source: LogSource, criteria: EventCriteria, limit: int | None, follow: bool) -> Iterator[_Matches]:
     """Yield the last `limit` matching events and then, with `follow`, those of each poll."""
-    history = replay_committed_events(source.data_dir, RequestHistory(), source.replicated_seq)
+    history = replay_committed_events(source.data_dir, empty_history(), source.replicated_seq)
     selection = EventSelection(history, criteria)
     if errors := selection.find_errors(get_translations("en")):
         raise OperationError(" ".join(errors.values()), USAGE)

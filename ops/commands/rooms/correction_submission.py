@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import partial
 from typing import Final, NamedTuple, NoReturn
 from uuid import uuid4
 
 import click
 
-from es.replication.fold import Fold
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt, Res
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     ReplyDetails,
     ReplyOptions,
@@ -24,13 +23,10 @@ from ops.commands.rooms.options.read_position import read_position_retry_option
 from ops.commands.terminal.exit_codes import OK, describe_invalid_input
 from ops.commands.terminal.output import print_json
 from ops.commands.terminal.wrapping import echo
-from ops.config.catalog_file import create_configured_machine
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import current_moment, today
 from ops.errors import REFUSED, OperationError
-from ops.log.committed_history import read_once_committed
-from ops.log.most_recent_log import query_current_log, query_local_log
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import (
     BookingCommand,
@@ -132,12 +128,13 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
     def reply_details(receipt: Receipt | None) -> ReplyDetails:
         if draft.problem and receipt is None:
             raise OperationError(printable_text(draft.problem), REFUSED)
-        effects, rejected_requests = read_applied_effects(sender.cluster, draft.command, receipt), None
+        history, seq = local_log(sender.cluster).after(receipt), 0 if receipt is None else receipt.seq
+        if history is None:
+            return _build_reply_details(draft, None, (), sender.output)
+        effects = applied_effects(history, draft.command, seq, today())
         is_closure = isinstance(draft.command, CorrectPlacements) and bool(draft.command.closes)
-        if is_closure and effects is not None and receipt is not None:
-            read_requests = partial(requests_rejected_by, seq=receipt.seq)
-            rejected_requests = read_once_committed(sender.cluster, receipt, read_requests)
-        return _build_reply_details(draft, effects, rejected_requests or (), sender.output)
+        rejected_requests = requests_rejected_by(history, seq) if is_closure and seq else ()
+        return _build_reply_details(draft, effects, rejected_requests, sender.output)
 
     options = ReplyOptions(draft.retry_command, sender.cluster.cluster_flag, sender.output)
     config = sender.cluster.load_configuration()
@@ -153,16 +150,8 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
 
 def dry_run_on_local_log(cluster: ClusterOptions, command: BookingCommand) -> DryRunResult:
     """Dry-run a command on the newest local log."""
-    state = Fold([create_configured_machine(cluster.load_configuration())])
-    return query_current_log(cluster, state, partial(dry_run, command=command, now=current_moment()))
-
-
-def read_applied_effects(
-    cluster: ClusterOptions, command: BookingCommand, receipt: Receipt | None
-) -> Sequence[BookingEffect] | None:
-    """Return the effects of an applied command, or None if no log on this machine has its event."""
-    seq = 0 if receipt is None else receipt.seq
-    return read_once_committed(cluster, receipt, partial(applied_effects, command=command, seq=seq, today=today()))
+    [result] = local_log(cluster).query_state(lambda state: [dry_run(state, command, current_moment())])
+    return result
 
 
 def print_dry_run(fields: Mapping[str, object], details: ReplyDetails, output: str) -> NoReturn:
@@ -215,15 +204,14 @@ def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: Subm
     """Yield the lines that follow a refusal: the sections that changed or have no room, or the moves to make first."""
     command, reason = draft.command, refusal.reason
     if refusal.code == OVERTAKEN and command.read_seq:
-        describe = partial(_describe_concurrent_changes, command=command, seq=overtaking_seq(reason))
-        yield from map(printable_text, read_once_committed(sender.cluster, None, describe) or ())
+        if history := local_log(sender.cluster).after(None):
+            yield from map(printable_text, _describe_concurrent_changes(history, command, overtaking_seq(reason)))
         yield "Nothing was changed. Check the booking, and repeat the change if it is still needed."
     if isinstance(command, Release):
         return
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
         yield "First move the other term's meetings, then close the room again:"
-        find_moves = partial(moves_needed_in_other_terms, command=command)
-        for term, room, first, last in query_local_log(sender.cluster, RequestHistory(), find_moves):
+        for term, room, first, last in moves_needed_in_other_terms(local_log(sender.cluster).stored(), command):
             scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during_option
             sent_by = (
                 pasteable_option("--reason", command.reason),

@@ -13,7 +13,7 @@ from nodes.rooms.principals import OPERATOR, PERSON_ROLE_KINDS, Principal
 from ops.cluster.grants.log import grant_from_log
 from ops.commands.cluster.keys import parse_principal
 from ops.commands.log.options import at_option, log_options
-from ops.commands.log.queries import LongestHistory, open_log_source, query_longest_log
+from ops.commands.log.queries import listed_history, longest_history, open_log_source
 from ops.commands.rooms.options.meeting_times import print_notes
 from ops.commands.terminal.confirmation import ask_confirmation, yes_option
 from ops.commands.terminal.options import cluster_options
@@ -31,9 +31,7 @@ from ops.services.server_requests import send_directory_change
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE
 from projections.rooms.directory.events import PersonRemoved
-from projections.rooms.directory.state import Directory
 from projections.rooms.domain.accounts import account_of
-from projections.rooms.history.store import RequestHistory
 
 if TYPE_CHECKING:
     from ops.services.erasure.order import ErasurePreview
@@ -95,7 +93,7 @@ def add(account: str, role_names: tuple[str, ...], key: Principal, cluster: Clus
       aulario people add luis@example.edu --as faculty:1 --as faculty:2 --dir cluster
     """
     config = cluster.load_configuration()
-    directory = _read_directory(cluster)
+    directory = longest_history(cluster).directory
     faculties = {**config.faculty_names(), **directory.faculties}
     plan = plan_roles(Actor.with_key(key), account, _parse_roles(role_names, faculties), faculties)
     send_directory_change(config, plan.command, plan.role, f"add {account}")
@@ -119,7 +117,8 @@ def list_people(cluster: ClusterOptions, at: LogPoint | None, output: str) -> No
       aulario people list /backups/aulario --at "2026-08-03 14:30"
     """
     rows = []
-    for person in _read_directory(cluster, at).list_people():
+    history = longest_history(cluster) if at is None else listed_history(cluster, at)
+    for person in history.directory.list_people():
         shown = _without_implied_programs(person.roles) if output == TABLE else list(person.roles)
         roles = shown if output == JSON else ", ".join(shown)
         is_bound = bool(person.subject_hash)
@@ -142,7 +141,7 @@ def remove(account: str, keep_created: bool, key: Principal, cluster: ClusterOpt
     Example:
       aulario people remove luis@example.edu --dir cluster
     """
-    directory = _read_directory(cluster)
+    directory = longest_history(cluster).directory
     kept_grants = directory.grants_ended_by(PersonRemoved(account)) if keep_created else ()
     plan = plan_removal(Actor.with_key(key), account, [grant.id for grant in kept_grants])
     send_directory_change(cluster.load_configuration(), plan.command, plan.role, f"remove {account}")
@@ -223,7 +222,7 @@ def unbind(account: str | None, is_for_all: bool, key: Principal, cluster: Clust
     """
     if bool(account) == is_for_all:
         raise OperationError("give either ACCOUNT or --all", USAGE)
-    plan = plan_unbinding(LongestHistory(cluster), Actor.with_key(key), account)
+    plan = plan_unbinding(lambda: longest_history(cluster), Actor.with_key(key), account)
     send_directory_change(cluster.load_configuration(), plan.command, plan.role, "clear the binding")
     click.echo(f"Cleared the binding of {account or 'every account'}.")
 
@@ -231,10 +230,6 @@ def unbind(account: str | None, is_for_all: bool, key: Principal, cluster: Clust
 def _without_implied_programs(roles: Sequence[str]) -> list[str]:
     implied = {f"program:{role.removeprefix('faculty:')}/*" for role in roles if role.startswith("faculty:")}
     return [role for role in roles if role not in implied]
-
-
-def _read_directory(cluster: ClusterOptions, at: LogPoint | None = None) -> Directory:
-    return query_longest_log(cluster, RequestHistory(), lambda history: history.directory, quiet=at is None, at=at)
 
 
 def _parse_roles(names: Sequence[str], faculties: Mapping[int, str]) -> list[Principal]:

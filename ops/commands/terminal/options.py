@@ -119,7 +119,7 @@ def cluster_options(command: Command) -> Command:
     def call_with_cluster(
         *arguments: Any, directory: Path, config_file: Path | None, data_dir: Path | None = None, **options: Any
     ) -> Any:
-        return command(*arguments, cluster=ClusterOptions(directory, config_file, data_dir, cache={}), **options)
+        return command(*arguments, cluster=ClusterOptions(directory, config_file, data_dir), **options)
 
     wrapper: Any = update_wrapper(call_with_cluster, command)
     return directory_option(config_option(wrapper))  # type: ignore[no-any-return]

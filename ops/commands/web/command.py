@@ -184,7 +184,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
       aulario web calendar new A-101 --dir cluster
       aulario web calendar new --program "Cálculo I" --dir cluster
     """
-    from ops.commands.log.queries import query_longest_log
+    from ops.commands.log.queries import longest_history
     from ops.services.calendars.calendar_sections import (
         BUILDING,
         PROGRAM,
@@ -192,7 +192,6 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
         find_feed_subject,
         terms_shown_in_feeds,
     )
-    from projections.rooms.history.store import RequestHistory
 
     subjects = [(kind, name) for kind, name in ((ROOM, room), (BUILDING, building), (PROGRAM, program)) if name]
     if len(subjects) != 1:
@@ -200,12 +199,8 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     [(kind, text)] = subjects
     config = load_configuration(directory, None)
     grants = open_grant_store(config, directory)  # first, because it warns of an outdated log
-    name, terms = query_longest_log(
-        ClusterOptions(directory),
-        RequestHistory(),
-        lambda history: (find_feed_subject(history, kind, text, history.terms), terms_shown_in_feeds(history)),
-        quiet=True,
-    )
+    history = longest_history(ClusterOptions(directory))
+    name = find_feed_subject(history, kind, text, history.terms)
     if name is None:
         raise OperationError(f"there is no {kind} {text}", USAGE)
     feed, path, is_shared = grants.create_feed(kind, name)
@@ -214,7 +209,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     warn_if_not_replicated(is_shared, "the feed works")
     if _proxy_url(config) is None and local_web_interface(config).https_host is None:
         click.echo("The URL works only on this machine, because [web] has no proxy and no certificate.", err=True)
-    if not terms:
+    if not terms_shown_in_feeds(history):
         remedy = "see `aulario term dates` and `aulario term rules`"
         echo(f"warning: the feed is empty until an open term has dates and is published; {remedy}", err=True)
     warn_if_zone_is_unknown()

@@ -87,13 +87,12 @@ def list_tokens(directory: Path, output: str) -> None:
     Example:
       aulario web token list --dir cluster
     """
-    from ops.commands.log.queries import query_longest_log
-    from projections.rooms.history.store import RequestHistory
+    from ops.commands.log.queries import longest_history
     from projections.rooms.queries.people import creators_of_grants
 
     grants, creators, rows = _open_user_sessions(directory).grants, {}, []
     if grants.log.is_active:  # the account that ran `token new` is only in the event, not in the grant
-        creators = query_longest_log(ClusterOptions(directory), RequestHistory(), creators_of_grants, quiet=True)
+        creators = creators_of_grants(longest_history(ClusterOptions(directory)))
     for entry in grants.list_valid_grants(TOKEN):
         principals = list(map(str, entry.principals))
         rows.append(

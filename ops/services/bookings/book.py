@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import cache, partial
+from functools import cache
 from typing import TYPE_CHECKING
 
 from nodes.config.cluster import ClusterConfig
@@ -18,7 +18,7 @@ from ops.services.bookings.times import describe_dates, describe_hours, parse_da
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound, require_name
 from ops.services.outside_accounts import outside_account_notes
-from ops.services.plans import Actor, CommandPlan, HistorySource, Note
+from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -55,16 +55,16 @@ class NewBooking:
 
 
 def plan_booking(
-    history: HistorySource, config: ClusterConfig, actor: Actor, booking: NewBooking
+    read_history: ReadHistory, config: ClusterConfig, actor: Actor, booking: NewBooking
 ) -> CommandPlan[ProgramRequest]:
     """Plan a booking. Only dates need the history. Raises InvalidInput or Forbidden."""
     role = actor.require_role(principals.program(booking.faculty))
-    request, notes = build_request(history, config, booking)
+    request, notes = build_request(read_history, config, booking)
     return CommandPlan(request, role, notes)
 
 
 def build_request(
-    history: HistorySource, config: ClusterConfig, booking: NewBooking
+    read_history: ReadHistory, config: ClusterConfig, booking: NewBooking
 ) -> tuple[ProgramRequest, tuple[Note, ...]]:
     """Return the request of a booking or a hold, and notes on its times and accounts."""
     request = ProgramRequest(
@@ -75,8 +75,8 @@ def build_request(
         request = request._replace(classrooms=1 - labs, labs=labs, planned=booking.room.id, planned_only=True)
     if not booking.fields.values and booking.days == DayRange():
         return request, ()
-    read = partial(_find_calendar, config=config, term=booking.term or config.current_term)
-    requirements, notes = _build_requirements(booking.fields, booking.days, cache(partial(history.query, read)))
+    read_calendar = cache(lambda: _find_calendar(read_history(), config, booking.term or config.current_term))
+    requirements, notes = _build_requirements(booking.fields, booking.days, read_calendar)
     return request._replace(fit=requirements), (*notes, *outside_account_notes(config, requirements.accounts))
 
 

@@ -14,7 +14,7 @@ from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound
-from ops.services.plans import Actor, CommandPlan, HistorySource, Note
+from ops.services.plans import Actor, CommandPlan, Note
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.meeting_times import Hours
@@ -64,23 +64,19 @@ class BookingChange:
 
 
 def plan_change(
-    history: HistorySource, actor: Actor, key: tuple[int, str], change: BookingChange, attempt: Attempt
+    history: RequestHistory, actor: Actor, key: tuple[int, str], change: BookingChange, attempt: Attempt
 ) -> CommandPlan[CorrectPlacements]:
     """Plan a change of the booking with this faculty and id. Raises InvalidInput or Forbidden."""
     role = actor.role_for([key[0]])
+    booking, notes = find_booking(history, key), list[Note]()
+    empty = attempt.empty_correction(booking.term.name, role, history.seq)
+    empty = empty._replace(reason=attempt.reason or change.default_reason)
 
-    def plan(loaded: RequestHistory) -> CommandPlan[CorrectPlacements]:
-        booking, notes = find_booking(loaded, key), list[Note]()
-        empty = attempt.empty_correction(booking.term.name, role, loaded.seq)
-        empty = empty._replace(reason=attempt.reason or change.default_reason)
+    def build() -> CorrectPlacements:
+        return _build_amendment(BookingEditor(confirmed_state(booking), empty), change, notes)
 
-        def build() -> CorrectPlacements:
-            return _build_amendment(BookingEditor(confirmed_state(booking), empty), change, notes)
-
-        command, problem = attempt.build(empty, change.days, build, "id" if change.fields.when is None else "when")
-        return CommandPlan(command, role, tuple(notes), problem)
-
-    return history.query(plan)
+    command, problem = attempt.build(empty, change.days, build, "id" if change.fields.when is None else "when")
+    return CommandPlan(command, role, tuple(notes), problem)
 
 
 def find_booking(history: RequestHistory, key: tuple[int, str]) -> Booking:

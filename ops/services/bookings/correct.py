@@ -12,7 +12,7 @@ from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
-from ops.services.plans import Actor, CommandPlan, HistorySource
+from ops.services.plans import Actor, CommandPlan
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.history.store import RequestHistory
@@ -61,7 +61,7 @@ class TermCorrection:
 
 
 def plan_correction(
-    history: HistorySource, actor: Actor, correction: TermCorrection, attempt: Attempt
+    history: RequestHistory, actor: Actor, correction: TermCorrection, attempt: Attempt
 ) -> CommandPlan[CorrectPlacements]:
     """Plan a correction. Raises InvalidInput or Forbidden.
 
@@ -71,14 +71,10 @@ def plan_correction(
         actor.operator_role()
     elif not (correction.room_move or correction.swap):
         actor.role_for([amendment.faculty_id for amendment in correction.amendments])
-
-    def plan(loaded: RequestHistory) -> CommandPlan[CorrectPlacements]:
-        empty = attempt.empty_correction(correction.term, "", loaded.seq)
-        command, problem = attempt.build(empty, correction.days, lambda: _build_correction(loaded, empty, correction))
-        role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])
-        return CommandPlan(command._replace(actor=str(role)), role, problem=problem)
-
-    return history.query(plan)
+    empty = attempt.empty_correction(correction.term, "", history.seq)
+    command, problem = attempt.build(empty, correction.days, lambda: _build_correction(history, empty, correction))
+    role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])
+    return CommandPlan(command._replace(actor=str(role)), role, problem=problem)
 
 
 def _build_correction(

@@ -11,7 +11,7 @@ from ops.config.time_zone import now
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.release import BookingRelease, plan_release
 from ops.services.imports.term_for_import import inherit_denied_row_origin
-from ops.services.plans import Actor, CommandPlan, LoadedHistory
+from ops.services.plans import Actor, CommandPlan
 from ops.services.terms.term_dates import find_term_calendar
 from projections.rooms.commands import CorrectPlacements, Release
 from projections.rooms.domain.origin import short_digest
@@ -108,7 +108,7 @@ def plan_offer_undo(history: RequestHistory, actor: Actor, booking: Booking, rea
     """Plan taking back a booking for which `may_undo_placement` holds. Raises Forbidden."""
     role = actor.role_for([booking.faculty_id])
     release = plan_release(
-        LoadedHistory(history), actor, booking.key, BookingRelease(), Attempt(reason=reason, read_seq=booking.seq)
+        lambda: history, actor, booking.key, BookingRelease(), Attempt(reason=reason, read_seq=booking.seq)
     ).command
     assert isinstance(release, Release), "only a part of a booking is released by a correction"
     return CommandPlan(release._replace(is_undo=True), role)

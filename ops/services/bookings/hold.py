@@ -14,17 +14,22 @@ from ops.log.log_source import LogOutdated
 from ops.services.bookings.book import NewBooking, build_request
 from ops.services.bookings.room_requests import build_room_request
 from ops.services.errors import Forbidden
-from ops.services.plans import Actor, CommandPlan, HistorySource, LoadedHistory
+from ops.services.plans import Actor, CommandPlan, ReadHistory
 from ops.services.server_requests import build_hold_request
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.requirements import ANY
 
 
-def plan_hold(history: HistorySource, config: ClusterConfig, actor: Actor, booking: NewBooking) -> CommandPlan[Reserve]:
-    """Plan a hold or, for a requester, a request for one room. Raises InvalidInput or Forbidden."""
+def plan_hold(
+    read_history: ReadHistory, config: ClusterConfig, actor: Actor, booking: NewBooking, *, finds_program: bool = False
+) -> CommandPlan[Reserve]:
+    """Plan a hold or, for a requester, a request for one room. Raises InvalidInput or Forbidden.
+
+    `finds_program` looks the program up in the history even if the primary could.
+    """
     faculty_id, program = booking.faculty, booking.program
     role = _role_for(actor, faculty_id)
-    request, notes = build_request(history, config, booking)
+    request, notes = build_request(read_history, config, booking)
     if actor.owner:
         assert booking.room is not None and booking.term is not None, "a requester chooses a room of a term"
         reserve = build_room_request(
@@ -33,9 +38,9 @@ def plan_hold(history: HistorySource, config: ClusterConfig, actor: Actor, booki
         return CommandPlan(reserve, role, notes)
     # The primary finds a program by its name, but only after the activation, and only by the registered name.
     program_id = None
-    if isinstance(history, LoadedHistory) or not config.logged.is_active:
+    if finds_program or not config.logged.is_active:
         with suppress(OperationError, LogError, LogOutdated, PermissionError):  # a hold needs no log
-            program_id = history.query(lambda loaded: loaded.find_program_id(faculty_id, program))
+            program_id = read_history().find_program_id(faculty_id, program)
     if program_id is not None:
         return CommandPlan(build_hold_request(config, faculty_id, program_id, request), role, notes)
     reserve = build_hold_request(

@@ -11,11 +11,11 @@ from ops.services.bookings.change import confirmed_state, find_booking
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
-from ops.services.plans import Actor, CommandPlan, HistorySource, LoadedHistory
+from ops.services.plans import Actor, CommandPlan, ReadHistory
 from projections.rooms.commands import CorrectPlacements, Release
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import RELEASED, RequestHistory
+from projections.rooms.history.store import RELEASED
 from projections.rooms.queries.effects import current_booking
 
 
@@ -39,9 +39,18 @@ class BookingRelease:
 
 
 def plan_release(
-    history: HistorySource, actor: Actor, key: tuple[int, str], release: BookingRelease, attempt: Attempt
+    read_history: ReadHistory,
+    actor: Actor,
+    key: tuple[int, str],
+    release: BookingRelease,
+    attempt: Attempt,
+    *,
+    checks_first_day: bool = True,
 ) -> CommandPlan[Release | CorrectPlacements]:
-    """Plan a release of the booking with this faculty and id. Raises InvalidInput or Forbidden."""
+    """Plan a release of the booking with this faculty and id. Raises InvalidInput or Forbidden.
+
+    Without `checks_first_day`, only a cancellation reads the history. The primary can decide any other release alone.
+    """
     faculty_id, booking_id = key
     role = principals.REQUESTER if actor.owner else actor.role_for([faculty_id])
     logged_actor = principals.faculty(faculty_id) if actor.owner else role
@@ -49,9 +58,10 @@ def plan_release(
         raise InvalidInput("reason", "invalid_input.reason_required")
     scope = CorrectionScope.of(release.days, release.during)
 
-    def plan_cancellation(loaded: RequestHistory) -> CommandPlan[Release | CorrectPlacements]:
-        booking = find_booking(loaded, key)
-        empty = attempt.empty_correction(release.term or booking.term.name, logged_actor, loaded.seq)
+    if release.is_cancellation:
+        history = read_history()
+        booking = find_booking(history, key)
+        empty = attempt.empty_correction(release.term or booking.term.name, logged_actor, history.seq)
         if booking.state == RELEASED and not release.rooms:
             # Cancelling its last meeting may have released it. The primary then repeats that reply.
             return CommandPlan(
@@ -59,20 +69,16 @@ def plan_release(
             )
         command, problem = attempt.build(empty, release.days, lambda: _cancel(empty, booking, scope, release.rooms))
         return CommandPlan(command, role, problem=problem)
-
-    def plan_from_now(loaded: RequestHistory | None) -> CommandPlan[Release | CorrectPlacements]:
-        term, booking = (None if loaded is None else current_booking(loaded, *key)) or ("", None)
-        empty = attempt.empty_correction(release.term or term, logged_actor, 0 if loaded is None else loaded.seq)
-        empty = empty._replace(read_seq=attempt.read_seq or 0)  # it is valid whatever has changed since
-        command, problem = attempt.build(
-            empty, release.days, lambda: build_release_command(empty, key, booking, scope, release.rooms)
-        )
-        return CommandPlan(command, role, problem=problem)
-
-    if release.is_cancellation:
-        return history.query(plan_cancellation)
-    # The primary can decide this alone, so the history checks the first day only if it is loaded anyway.
-    return plan_from_now(history.history if isinstance(history, LoadedHistory) else None)
+    term, state, seq = "", None, 0
+    if checks_first_day:
+        history = read_history()
+        (term, state), seq = current_booking(history, *key) or ("", None), history.seq
+    empty = attempt.empty_correction(release.term or term, logged_actor, seq)
+    empty = empty._replace(read_seq=attempt.read_seq or 0)  # it is valid whatever has changed since
+    command, problem = attempt.build(
+        empty, release.days, lambda: build_release_command(empty, key, state, scope, release.rooms)
+    )
+    return CommandPlan(command, role, problem=problem)
 
 
 def _cancel(

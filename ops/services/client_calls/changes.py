@@ -14,7 +14,7 @@ from ops.services.bookings.submit import ignored_requirements_warning
 from ops.services.bookings.times import parse_hours
 from ops.services.client_calls.arguments import WriteCall
 from ops.services.errors import require_name
-from ops.services.plans import Actor, CommandPlan, HistorySource
+from ops.services.plans import Actor, CommandPlan, ReadHistory
 from projections.rooms import commands
 from projections.rooms.commands import CorrectPlacements, Proposal, Release
 from projections.rooms.history.store import RequestHistory
@@ -40,19 +40,20 @@ class CallFailed(OperationError):
 
 
 def plan_change(
-    history: HistorySource, actor: Actor, call: WriteCall, read_seq: int | None = None
+    read_history: ReadHistory, actor: Actor, call: WriteCall, read_seq: int | None = None
 ) -> CommandPlan[Release | CorrectPlacements]:
     during = parse_hours("during", call.during)
     values = change.BookingChange(fields=call.to_fields(), days=call.to_days(), during=during)
-    return change.plan_change(history, actor, (call.faculty, call.id), values, call.to_attempt(read_seq))
+    return change.plan_change(read_history(), actor, (call.faculty, call.id), values, call.to_attempt(read_seq))
 
 
 def plan_release(
-    history: HistorySource, actor: Actor, call: WriteCall, read_seq: int | None = None
+    read_history: ReadHistory, actor: Actor, call: WriteCall, read_seq: int | None = None
 ) -> CommandPlan[Release | CorrectPlacements]:
     require_name("reason", call.reason or "")
     part = release.BookingRelease(days=call.to_days())
-    return release.plan_release(history, actor, (call.faculty, call.id), part, call.to_attempt(read_seq))
+    key, attempt = (call.faculty, call.id), call.to_attempt(read_seq)
+    return release.plan_release(read_history, actor, key, part, attempt, checks_first_day=False)
 
 
 def result_fields(call: WriteCall, answer: RegistrarAnswer | Proposal) -> dict[str, Any]:

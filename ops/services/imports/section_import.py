@@ -25,7 +25,7 @@ from ops.services.imports.permissions import requestable_faculties, require_perm
 from ops.services.imports.section_list_parser import Section, cell_text, parse_section_list
 from ops.services.imports.section_results import ImportResult, build_import_result
 from ops.services.imports.term_for_import import stored_receipts
-from ops.services.plans import Actor, HistorySource
+from ops.services.plans import Actor
 from ops.text.import_plans import unrelated_list_warning
 from ops.text.translations import get_translations
 from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, TERM_CLOSED, UNAVAILABLE
@@ -44,7 +44,9 @@ class SectionsToImport(NamedTuple):
     list_name: str = ""
 
 
-def check_sections(history: HistorySource, config: ClusterConfig, actor: Actor, sections: SectionsToImport) -> set[int]:
+def check_sections(
+    history: RequestHistory, config: ClusterConfig, actor: Actor, sections: SectionsToImport
+) -> set[int]:
     """Return the faculties that a list names. Raises Forbidden, or ImportRefused if its term is closed."""
     if not requestable_faculties(config, actor):
         raise Forbidden(f"{actor.name} does not act for the programs of any faculty (program:F/*)")
@@ -53,7 +55,7 @@ def check_sections(history: HistorySource, config: ClusterConfig, actor: Actor, 
     faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
     for faculty_id in sorted(faculty_ids):
         actor.require_role(principals.program(faculty_id))
-    if history.query(lambda loaded: term in loaded.terms and loaded.terms[term].closed_seq is not None):
+    if term in history.terms and history.terms[term].closed_seq is not None:
         raise ImportRefused(f"the term {term} is closed", TERM_CLOSED, "term")
     return faculty_ids
 

@@ -9,7 +9,7 @@ from es.errors import LogError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import CloseRequest
 from ops.errors import REFUSED, OperationError
-from ops.services.plans import Actor, CommandPlan, HistorySource, Note
+from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
 from ops.text.formatting import printable_text
 from projections.rooms.decisions.term_admission import similar_term_reason
 from projections.rooms.directory.events import CurrentTermChosen
@@ -26,12 +26,12 @@ class ClosingEffects(NamedTuple):
 
 
 def plan_current_term(
-    history: HistorySource, config: ClusterConfig, actor: Actor, term: str
+    read_history: ReadHistory, config: ClusterConfig, actor: Actor, term: str
 ) -> CommandPlan[CurrentTermChosen]:
     """Make a term the current one. Raises OperationError if requests could not open it."""
     role = actor.operator_role()
     try:
-        has_real_rooms = history.query(_has_real_rooms_by_term)
+        has_real_rooms = {name: not each.catalog.is_sample for name, each in read_history().terms.items()}
     except (OperationError, LogError, OSError):  # this machine has no readable log
         has_real_rooms = None
     is_known = term in (has_real_rooms or ()) or term in (config.terms or ())
@@ -48,10 +48,6 @@ def plan_current_term(
     elif term not in has_real_rooms:  # a mistyped name would otherwise go unnoticed until a request had opened it
         notes.append(Note("terms.opens_on_request", values))
     return CommandPlan(CurrentTermChosen(term), role, tuple(notes))
-
-
-def _has_real_rooms_by_term(history: RequestHistory) -> dict[str, bool]:
-    return {name: not term.catalog.is_sample for name, term in history.terms.items()}
 
 
 def plan_closing(actor: Actor, term: str, transaction_id: str = "") -> CommandPlan[CloseRequest]:

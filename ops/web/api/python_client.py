@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
-from typing import Annotated, Any, Final, Literal, NamedTuple, NoReturn, TypeVar
+from typing import Annotated, Any, Final, Literal, NoReturn
 
 import msgspec
 from msgspec import Meta
@@ -40,10 +40,8 @@ from ops.web.api.writing.replies import wait_until_readable
 from ops.web.api.writing.requests import awaits_answer
 from ops.web.api.writing.section_import_endpoint import run_import
 from projections.rooms.commands import BAD_FIELD, OVERTAKEN, Release
-from projections.rooms.history.store import RequestHistory
 
 _Arguments = dict[str, Any]
-_Value = TypeVar("_Value")
 
 
 class FunctionPath(Input):
@@ -69,15 +67,6 @@ class _ChangePlan(Input):
 
 class _SendChangeCall(msgspec.Struct):
     plan: _ChangePlan
-
-
-class _OnDemandHistory(NamedTuple):
-    """Unlike `LoadedHistory`, it leaves the same checks to the primary as a worker does, and so gives its errors."""
-
-    history: RequestHistory
-
-    def query(self, read: Callable[[RequestHistory], _Value]) -> _Value:
-        return read(self.history)
 
 
 async def call_function(call: Call, parameters: FunctionPath, body: FunctionCall) -> FunctionResult | Response:
@@ -127,7 +116,7 @@ async def _meetings(call: Call, arguments: _Arguments) -> object:
 
 async def _book(call: Call, arguments: _Arguments) -> object:
     api, write = call.api, _parse_write(call, arguments)
-    request = plan_booking(_OnDemandHistory(api.history), api.config, call.person.actor, write.to_booking()).command
+    request = plan_booking(lambda: api.history, api.config, call.person.actor, write.to_booking()).command
     if awaits_answer(api, write.faculty, write.id):  # booking it accepts the hold
         call.require_principal(principals.faculty(write.faculty))
     record = _recorder(call, write, "asked for rooms")
@@ -137,7 +126,7 @@ async def _book(call: Call, arguments: _Arguments) -> object:
 
 async def _hold(call: Call, arguments: _Arguments) -> object:
     api, write = call.api, _parse_write(call, arguments)
-    reserve = plan_hold(_OnDemandHistory(api.history), api.config, call.person.actor, write.to_booking()).command
+    reserve = plan_hold(lambda: api.history, api.config, call.person.actor, write.to_booking()).command
     answer = await api.commands.decide(write.faculty, reserve, _recorder(call, write, "had rooms held"), call.person)
     return changes.result_fields(write, answer or _raise_unanswered())
 
@@ -152,7 +141,7 @@ async def _answer_hold(call: Call, arguments: _Arguments, *, accept: bool) -> ob
 
 async def _plan(call: Call, arguments: _Arguments, *, planner: Literal["plan_change", "plan_release"]) -> object:
     write = _parse_write(call, arguments)
-    command = _PLANNERS[planner](_OnDemandHistory(call.api.history), call.person.actor, write).command
+    command = _PLANNERS[planner](lambda: call.api.history, call.person.actor, write).command
     return _ChangePlan(planner, arguments, command.read_seq, isinstance(command, Release))
 
 
@@ -160,7 +149,7 @@ async def _send_change(call: Call, arguments: _Arguments) -> object:
     """Plan a change again and send it with its first position, so that it cannot apply to a newer booking."""
     api, first_plan = call.api, parse_arguments(_SendChangeCall, arguments).plan
     write = _parse_write(call, first_plan.arguments | {"is_retry": True})
-    plan = _PLANNERS[first_plan.planner](_OnDemandHistory(api.history), call.person.actor, write, first_plan.read_seq)
+    plan = _PLANNERS[first_plan.planner](lambda: api.history, call.person.actor, write, first_plan.read_seq)
     is_overtaken = isinstance(plan.command, Release) and not first_plan.releases_booking
     if is_overtaken:  # only the change's own id can tell whether an earlier attempt took effect
         term = find_booking(api.history, (write.faculty, write.id)).term.name

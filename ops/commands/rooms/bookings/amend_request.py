@@ -9,6 +9,7 @@ import click
 
 from nodes.rooms.principals import OPERATOR
 from ops.commands.cluster.keys import parse_principal
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.correction_submission import (
     CorrectionDraft,
     SubmissionOptions,
@@ -24,7 +25,6 @@ from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.errors import REFUSED, OperationError
 from ops.services.bookings.change import BookingChange, plan_change
 from ops.services.outside_accounts import outside_account_notes
-from ops.services.plans import LoadedHistory, LocalHistory
 from ops.text.formatting import printable_text
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -43,24 +43,21 @@ def amend_request(
     )
     attempt = sender.attempt(options["reason"], options["transaction_id"], options["read_seq"])
     print_notes(outside_account_notes(cluster.load_configuration(), change.fields.accounts or ()))
-
-    def build_draft(history: RequestHistory) -> CorrectionDraft:
-        booking = _find_confirmed_booking(history, typed_id, options["faculty_id"], options["term"])
-        plan = plan_change(LoadedHistory(history), sender.actor, booking.key, change, attempt)
-        retry_command = pasteable_command(
-            "change",
-            [booking.transaction_id],
-            *field_retry_options(command, change.fields),
-            "--restore" if change.restore else "",
-            *limits.retry_options(),
-            "" if attempt.reason is None else pasteable_option("--reason", attempt.reason),
-            f"--faculty {booking.faculty_id}",
-            pasteable_option("--term", booking.term.name),
-            *retry_options(plan.command, sender),
-        )
-        return CorrectionDraft.from_plan(history, plan, retry_command)
-
-    submit_correction(LocalHistory(cluster).query(build_draft), sender)
+    history = local_log(cluster).current()
+    booking = _find_confirmed_booking(history, typed_id, options["faculty_id"], options["term"])
+    plan = plan_change(history, sender.actor, booking.key, change, attempt)
+    retry_command = pasteable_command(
+        "change",
+        [booking.transaction_id],
+        *field_retry_options(command, change.fields),
+        "--restore" if change.restore else "",
+        *limits.retry_options(),
+        "" if attempt.reason is None else pasteable_option("--reason", attempt.reason),
+        f"--faculty {booking.faculty_id}",
+        pasteable_option("--term", booking.term.name),
+        *retry_options(plan.command, sender),
+    )
+    submit_correction(CorrectionDraft.from_plan(history, plan, retry_command), sender)
 
 
 def _find_confirmed_booking(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import click
 
@@ -13,6 +13,7 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.schema import Res
 from ops.commands.cluster.keys import parse_principal
+from ops.commands.log.command_log import local_log
 from ops.commands.terminal.exit_codes import OK
 from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_rows
@@ -22,7 +23,7 @@ from ops.config.command_lines import pasteable_command, unreachable_cluster_advi
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings import room_requests
 from ops.services.bookings.room_requests import AnswerResult, InvalidAnswer, PlannedAnswer, plan_answer, send_answers
-from ops.services.plans import Actor, LocalHistory
+from ops.services.plans import Actor
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.history.booking import Booking
@@ -97,20 +98,16 @@ def _answer(
         raise click.UsageError(
             f"--as {principal}: a command answers as an operator; coordinators use the web interface"
         )
-
-    def plan_answers(history: RequestHistory) -> list[tuple[PlannedAnswer, dict[str, Any]]]:
-        bookings = {booking.number: booking for booking in (_find_request(history, text, cluster) for text in requests)}
-        planned = []
-        for number, booking in bookings.items():
-            try:
-                row = {"request": number, "title": booking.name, "owner": booking.owner}
-                planned.append((plan(booking, Actor.with_key(principal)), row))
-            except InvalidAnswer as error:
-                problem = f"could not answer request {number}: {error.values['problem']}"
-                raise OperationError(printable_text(problem), REFUSED) from None
-        return planned
-
-    answers, rows = zip(*LocalHistory(cluster).query(plan_answers), strict=True)
+    history = local_log(cluster).current()
+    bookings = {booking.number: booking for booking in (_find_request(history, text, cluster) for text in requests)}
+    answers, rows = [], []
+    for number, booking in bookings.items():
+        rows.append({"request": number, "title": booking.name, "owner": booking.owner})
+        try:
+            answers.append(plan(booking, Actor.with_key(principal)))
+        except InvalidAnswer as error:
+            problem = f"could not answer request {number}: {error.values['problem']}"
+            raise OperationError(printable_text(problem), REFUSED) from None
     interrupt_on_signals()
     results = send_answers(Sender(cluster.load_configuration()), answers)
     for row, result in zip(rows, results, strict=True):

@@ -9,6 +9,7 @@ import click
 from es.name_validation import fold_for_search
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     FACULTY_ID,
     ReplyDetails,
@@ -24,7 +25,6 @@ from ops.commands.terminal.output import output_option
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.errors import REFUSED, USAGE, OperationError
-from ops.log.most_recent_log import query_current_log
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.denials import plan_dismissal
 from ops.services.plans import Actor
@@ -70,9 +70,7 @@ def dismiss(
     """
     config = cluster.load_configuration()
     require_valid_name("--reason", reason)
-    denials = query_current_log(
-        cluster, RequestHistory(), lambda history: _matching_denials(history, request, faculty_id)
-    )
+    denials = _matching_denials(local_log(cluster).current(), request, faculty_id)
     if not denials:
         problem = f"no denied request {printable_text(request)} awaits a decision"
         raise OperationError(

@@ -11,7 +11,7 @@ import click
 
 from es.name_validation import fold_for_search
 from ops.commands.log.options import log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.terminal.abbreviations import expand_abbreviated_id
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_json, print_table
@@ -99,14 +99,11 @@ def explain(what: str, cluster: ClusterOptions, why_not: str | None, output: str
       aulario explain Algebra --why-not B01-C02
       aulario explain 0b0e6f5c-6f0e-4a86-9d0c-0c8f6a3a1f52 -o json
     """
-
-    def read_explanations(history: RequestHistory) -> Explanations:
-        other_room = None if why_not is None else history.find_room_id(why_not)
-        if why_not is not None and other_room is None:
-            raise OperationError(f"no room is called {why_not!r}; `aulario room list` shows the names", USAGE)
-        return _find_and_explain(history, what, viewed_day(history), other_room)
-
-    explanations = query_longest_log(cluster, RequestHistory(), read_explanations)
+    history = listed_history(cluster)
+    other_room = None if why_not is None else history.find_room_id(why_not)
+    if why_not is not None and other_room is None:
+        raise OperationError(f"no room is called {why_not!r}; `aulario room list` shows the names", USAGE)
+    explanations = _find_and_explain(history, what, viewed_day(history), other_room)
     if output == JSON:
         for explanation in explanations.requests:
             print_json(_explanation_json_fields(explanation))

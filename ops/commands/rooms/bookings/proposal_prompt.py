@@ -12,13 +12,14 @@ from nodes.rooms.client.routing import key_for_primary
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.schema import ProgramRequest, Res
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_prompts import ask_yes_no
 from ops.commands.terminal.abbreviations import room_list
 from ops.config.cluster_options import ClusterOptions
 from ops.services.bookings.book import NewBooking
 from ops.services.bookings.hold import plan_hold, plan_hold_answer
 from ops.services.bookings.submit import FOR_WHOLE_WEEK, were_hours_ignored
-from ops.services.plans import Actor, LocalHistory
+from ops.services.plans import Actor
 from projections.rooms.commands import Proposal
 from projections.rooms.domain.limits import HOLD_MS_MAX
 
@@ -34,7 +35,7 @@ def review_proposal(cluster: ClusterOptions, sender: Sender, booking: NewBooking
         role = OPERATOR
     actor = Actor.with_key(role)
     booking = replace(booking, id=request.transaction_id or booking.id, program=request.program, term=request.term)
-    reserve = plan_hold(LocalHistory(cluster), config, actor, booking).command
+    reserve = plan_hold(local_log(cluster).current, config, actor, booking).command
     proposal = sender.send(reserve._replace(checks=request.checks), role)
     if not isinstance(proposal, Proposal):
         return proposal

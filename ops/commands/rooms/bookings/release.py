@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import click
 
 from es.errors import LogError
 from nodes.rooms.principals import Principal
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.correction_submission import (
     CorrectionDraft,
     SubmissionOptions,
@@ -27,7 +26,6 @@ from ops.errors import REFUSED, OperationError
 from ops.log.log_source import LogOutdated
 from ops.services.bookings.release import BookingRelease, plan_release
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import LoadedHistory, LocalHistory
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.commands import Release
@@ -91,53 +89,30 @@ def release(
     config, sender = current_configuration(cluster), SubmissionOptions(principal, cluster, output, is_dry_run)
     attempt, (days, during) = sender.attempt(reason, change_id, read_seq), limits.parse()
     part = BookingRelease(days=days, during=during, rooms=(room,) if room else ())
-
-    def build_draft(history: RequestHistory) -> CorrectionDraft:
-        transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
-        bookings = history.bookings_with_id(transaction_id, faculty_id)
-        # Only a retry, which states its position, may find the booking released by its first attempt.
-        states = (CONFIRMED,) if read_seq is None else (CONFIRMED, RELEASED)
-        if part.is_cancellation and not (bookings and bookings[-1].state in states):
-            problem = f"no log on this machine has a confirmed allocation {transaction_id} of faculty {faculty_id}"
-            raise OperationError(printable_text(f"{problem}; cancelling meetings needs one"), REFUSED)
-        part.term = term or (bookings[-1].term.name if bookings else config.current_term)
-        plan = plan_release(LoadedHistory(history), sender.actor, (faculty_id, transaction_id), part, attempt)
-        options = [f"--faculty {faculty_id}", pasteable_option("--reason", reason), cluster.cluster_flag]
-        options += principal_retry_option(principal), *limits.retry_options()
-        options.append(read_position_retry_option(plan.command.read_seq))
-        if room is not None:
-            options += pasteable_option("--room", room), pasteable_option("--term", part.term)
-        if not isinstance(plan.command, Release):
-            options.append(pasteable_option("--transaction-id", attempt.id))
-        return CorrectionDraft.from_plan(history, plan, pasteable_command("release", [transaction_id], *options))
-
-    is_abbreviated = may_be_abbreviated(transaction)
+    history, is_abbreviated = RequestHistory(), may_be_abbreviated(transaction)
     try:
-        draft = _query_log_if_any(cluster, build_draft)
+        history = local_log(cluster).current()
     except LogOutdated:
-        if room or part.is_cancellation or is_abbreviated:
+        if room or part.is_cancellation or is_abbreviated:  # otherwise the primary can decide alone
             raise
-        draft = None  # the primary decides the release of a whole booking alone
-    if draft is None and is_abbreviated:  # a client may have chosen a short id
-        echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
-    submit_correction(draft or build_draft(RequestHistory()), sender)
-
-
-def _query_log_if_any(
-    cluster: ClusterOptions, build_draft: Callable[[RequestHistory], CorrectionDraft]
-) -> CorrectionDraft | None:
-    """Return `build_draft(history)`, or None if this machine has no readable log."""
-
-    def build_or_fail(history: RequestHistory) -> CorrectionDraft | OperationError:
-        try:
-            return build_draft(history)
-        except OperationError as error:
-            return error  # raising it would look like a missing log
-
-    try:
-        result = LocalHistory(cluster).query(build_or_fail)
     except (OperationError, LogError, PermissionError):
-        return None
-    if isinstance(result, OperationError):
-        raise result
-    return result
+        if is_abbreviated:  # a client may have chosen a short id
+            echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
+    transaction_id = expand_abbreviated_id(transaction, history.transaction_ids(faculty_id))
+    bookings = history.bookings_with_id(transaction_id, faculty_id)
+    # Only a retry, which states its position, may find the booking released by its first attempt.
+    states = (CONFIRMED,) if read_seq is None else (CONFIRMED, RELEASED)
+    if part.is_cancellation and not (bookings and bookings[-1].state in states):
+        problem = f"no log on this machine has a confirmed allocation {transaction_id} of faculty {faculty_id}"
+        raise OperationError(printable_text(f"{problem}; cancelling meetings needs one"), REFUSED)
+    part.term = term or (bookings[-1].term.name if bookings else config.current_term)
+    plan = plan_release(lambda: history, sender.actor, (faculty_id, transaction_id), part, attempt)
+    options = [f"--faculty {faculty_id}", pasteable_option("--reason", reason), cluster.cluster_flag]
+    options += principal_retry_option(principal), *limits.retry_options()
+    options.append(read_position_retry_option(plan.command.read_seq))
+    if room is not None:
+        options += pasteable_option("--room", room), pasteable_option("--term", part.term)
+    if not isinstance(plan.command, Release):
+        options.append(pasteable_option("--transaction-id", attempt.id))
+    draft = CorrectionDraft.from_plan(history, plan, pasteable_command("release", [transaction_id], *options))
+    submit_correction(draft, sender)

@@ -22,6 +22,7 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import NOT_LET_IN, random_request
 from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fields_of
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_aliases import RequestCommand
 from ops.commands.rooms.bookings.request_prompts import resolve_mistake_warning
 from ops.commands.rooms.bookings.similar_names import refuse_similar_name
@@ -46,7 +47,7 @@ from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.new_requests import booked_times
 from ops.services.bookings.submit import ignored_requirements_warning
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import Actor, LocalHistory
+from ops.services.plans import Actor
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE
@@ -145,7 +146,8 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
     Raise click's Exit with the exit status, or OperationError, ConfigError or KeysError.
     """
     config, faculty_id = current_configuration(cluster), booking.faculty
-    plan = plan_booking(LocalHistory(cluster), config, Actor.with_key(principals.program(faculty_id)), booking)
+    actor = Actor.with_key(principals.program(faculty_id))
+    plan = plan_booking(lambda: local_log(cluster).current(), config, actor, booking)
     print_notes(plan.notes)
     request = plan.command._replace(checks=checks)
     if review:
@@ -212,13 +214,12 @@ def _describe_booked_dates(cluster: ClusterOptions, request: ProgramRequest, res
     if response.status != ACCEPTED or not (requirements.weeks or requirements.schedule or requirements.first):
         return ""
     from ops.commands.rooms.options.term_dates import read_calendar
-    from ops.log.most_recent_log import query_local_log
     from ops.text.amendments import summarize_meetings
     from ops.text.translations import get_translations
 
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
     with suppress(OperationError, LogError, OSError, KeyboardInterrupt):
-        times = booked_times(requirements, read_calendar(cluster, request.term, query_local_log))
+        times = booked_times(requirements, read_calendar(cluster, local_log(cluster).stored(), request.term))
         return "" if times is None else summarize_meetings(times, get_translations("en"))
     return requirements.times_suffix.strip()
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import ProgramRequest, Res
+from ops.commands.log.command_log import local_log
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import OperationError
 from projections.rooms.commands import INVALID, SIMILAR_NAME
@@ -28,14 +29,7 @@ def refuse_similar_name(
 
 def _is_known_program(cluster: ClusterOptions, faculty_id: int, name: str) -> bool:
     """Return whether a log on this machine shows that the program has asked for rooms before."""
-    # These are slow to import, and few requests get here.
-    from ops.log.most_recent_log import query_local_log
-    from projections.rooms.history.store import RequestHistory
-
-    def has_program(history: RequestHistory) -> bool:
-        return history.find_program_id(faculty_id, name) is not None
-
     try:
-        return query_local_log(cluster, RequestHistory(), has_program)
+        return local_log(cluster).stored().find_program_id(faculty_id, name) is not None
     except (OperationError, EsError, OSError):  # without a readable log, a needless question is harmless
         return False

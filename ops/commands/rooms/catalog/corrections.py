@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
-from functools import partial
 from typing import Any, NamedTuple
 
 import click
 
 from nodes.rooms.client.account import invoking_user_name
 from nodes.rooms.principals import Principal
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.correction_submission import (
     ENGLISH,
     CorrectionDraft,
@@ -35,7 +35,7 @@ from ops.errors import REFUSED, OperationError
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correct import RoomMove, TermCorrection, plan_correction
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import CommandPlan, LoadedHistory, LocalHistory
+from ops.services.plans import CommandPlan
 from ops.text.actors import person_in_words
 from ops.text.effects import effects_in_words, meeting_days_in_words
 from ops.text.formatting import format_count, printable_text
@@ -266,10 +266,7 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: _CorrectionOp
     attempt, term = options.attempt(), options.cluster.load_configuration().term
     # Only an operator's commands name an account in the log.
     caller = invoking_user_name() if options.principal.kind == "operator" else Attribution()
-    build_draft = partial(
-        _draft_undo, seq=seq, attempt=attempt, term=term, caller=caller, is_whole_term=is_whole_term, options=options
-    )
-    draft = LocalHistory(options.cluster).query(build_draft)
+    draft = _draft_undo(local_log(options.cluster).current(), seq, attempt, term, caller, is_whole_term, options)
     if draft.question and sys.stdin.isatty() and not options.is_dry_run:
         ask_confirmation(draft.question, yes)
     submit_correction(draft, options.submission_options)
@@ -329,18 +326,15 @@ def _draft_room_correction(
     config, sender = current_configuration(options.cluster), options.submission_options
     attempt, (days, during) = options.attempt(), limits.parse()
     correction = TermCorrection(term=config.current_term if term is None else term, days=days, during=during, **changes)
-
-    def build_draft(history: RequestHistory) -> CorrectionDraft:
-        plan = plan_correction(LoadedHistory(history), sender.actor, correction, attempt)
-        retry_command = pasteable_command(
-            verb,
-            rooms,
-            *flags,
-            *limits.retry_options(),
-            pasteable_option("--reason", options.reason),
-            pasteable_option("--term", correction.term),
-            *retry_options(plan.command, sender),
-        )
-        return CorrectionDraft.from_plan(history, plan, retry_command)
-
-    return LocalHistory(options.cluster).query(build_draft)
+    history = local_log(options.cluster).current()
+    plan = plan_correction(history, sender.actor, correction, attempt)
+    retry_command = pasteable_command(
+        verb,
+        rooms,
+        *flags,
+        *limits.retry_options(),
+        pasteable_option("--reason", options.reason),
+        pasteable_option("--term", correction.term),
+        *retry_options(plan.command, sender),
+    )
+    return CorrectionDraft.from_plan(history, plan, retry_command)

@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from ops.commands.log.options import at_option, log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.closed_term_note import print_closed_term_note
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.meeting_times import parse_times_option
@@ -107,20 +107,20 @@ def list_rooms(
     if free and taken:
         raise click.UsageError("give either --free or --taken")
     hours = parse_times_option(when, 0, cluster, term)
-
-    def build_room_rows(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
-        term_name = default_term(cluster, history) if term is None else term
-        # Today's configuration says nothing about the rooms at an earlier point.
-        config = find_config_for_log(cluster, history) if term_name not in history.terms and at is None else None
-        if config is not None and term_name in config.configured_terms:
-            return [_room_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
+    history = listed_history(cluster, at)
+    term_name = default_term(cluster, history) if term is None else term
+    # Today's configuration says nothing about the rooms at an earlier point.
+    config = find_config_for_log(cluster, history) if term_name not in history.terms and at is None else None
+    if config is not None and term_name in config.configured_terms:
+        all_rows: Sequence[Mapping[str, Any]] = [
+            _room_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms
+        ]
+    else:
         require_term(term_name, history.terms)
         last_open_seq = history.terms[term_name].last_seq
         print_closed_term_note(history, term_name, f"use --at {last_open_seq} --whole-term to see who had its rooms")
         is_about_dates = whole_term or weeks_in(hours)
-        return _room_rows_for_term(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
-
-    all_rows = query_longest_log(cluster, RequestHistory(), build_room_rows, at=at)
+        all_rows = _room_rows_for_term(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
     selected_rows = [
         row
         for row in all_rows

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 import click
 
 from ops.commands.log.options import log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.options.default_term import default_term, term_option
 from ops.commands.rooms.options.meeting_times import parse_hours_option
 from ops.commands.terminal.output import output_option, print_rows
@@ -20,9 +20,8 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from ops.text.placements import closures_in_words
 from ops.text.translations import get_translations
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import limited_closures
-from projections.rooms.queries.utilization import Utilization, UtilizationQuery
+from projections.rooms.queries.utilization import UtilizationQuery
 
 OF_ROOM: Final = ("building", "kind", "seats")
 
@@ -60,18 +59,15 @@ def use(
       aulario room use --by faculty --when "Mon-Sat 7-22" -o xlsx > use.xlsx
     """
     hours = parse_hours_option(when)
-
-    def read_utilization(history: RequestHistory) -> tuple[Utilization, Sequence[Mapping[str, Any]], Sequence[str]]:
-        term_name = default_term(cluster, history) if term is None else term
-        require_term(term_name, history.terms)
-        query, closures = UtilizationQuery(history, term_name, hours), limited_closures(history, term_name).values()
-        return query.overall(), list(_utilization_rows(query, by)), closures_in_words(closures, get_translations("en"))
-
-    total, rows, notes = query_longest_log(cluster, RequestHistory(), read_utilization)
+    history = listed_history(cluster)
+    term_name = default_term(cluster, history) if term is None else term
+    require_term(term_name, history.terms)
+    query, closures = UtilizationQuery(history, term_name, hours), limited_closures(history, term_name).values()
+    total, rows = query.overall(), list(_utilization_rows(query, by))
     _, _, hours_percent, seats_percent, _ = utilization_figures(total)
     seats = "" if seats_percent is None else f", and {seats_percent} % of their seats then"
     echo(f"{format_count(total.rooms, 'room')}: {hours_percent} % of the hours are used{seats}", err=True)
-    for note in notes:
+    for note in closures_in_words(closures, get_translations("en")):
         echo(f"not counted as available: {printable_text(note)}", err=True)
     print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output)
 

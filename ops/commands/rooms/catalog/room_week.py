@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from ops.commands.log.options import LOG_DIRECTORY, at_option, log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log, term_option
 from ops.commands.rooms.options.viewed_day import whole_term_option
 from ops.commands.terminal.listing import print_compact_table
@@ -29,7 +29,7 @@ from ops.services.bookings.placement_fields import (
     non_empty_columns,
     with_displayed_name,
 )
-from ops.services.calendars.calendar_sections import TermSections, find_feed_subject, select_sections
+from ops.services.calendars.calendar_sections import find_feed_subject, select_sections
 from ops.services.export_rows import COLUMNS, ICS
 from ops.services.listings import require_term, viewed_day
 from ops.services.timetable import (
@@ -123,17 +123,15 @@ def week(
             nl=False,
         )
         return
-
-    def read_timetable(history: RequestHistory) -> tuple[list[dict[str, Any]], Sequence[str]]:
-        filters = TimetableFilters(room, building, program)
-        if on is not None:
-            return _day_meeting_rows(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date()), ()
-        term_name = default_term(cluster, history) if term is None else term
-        return _week_rows_and_notes(history, term_name, filters, None if whole_term else viewed_day(history, at))
-
-    meeting_day = None if on is None else TimePoint(on, timedelta(days=1))
-    rows, notes = query_longest_log(cluster, RequestHistory(), read_timetable, at=at, meeting_day=meeting_day)
-    _print_week(rows, notes, output, COLUMNS if on is None else ("date", "term", *COLUMNS))
+    history = listed_history(cluster, at, meeting_day=None if on is None else TimePoint(on, timedelta(days=1)))
+    filters = TimetableFilters(room, building, program)
+    if on is not None:
+        rows = _day_meeting_rows(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date())
+        _print_week(rows, (), output, ("date", "term", *COLUMNS))
+        return
+    term_name = default_term(cluster, history) if term is None else term
+    rows, notes = _week_rows_and_notes(history, term_name, filters, None if whole_term else viewed_day(history, at))
+    _print_week(rows, notes, output, COLUMNS)
 
 
 def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, fields: Sequence[str]) -> None:
@@ -166,18 +164,15 @@ def _build_calendar_file(
 
     if (first is None) != (last is None) or (first and last and first > last):
         raise click.UsageError("give both days, the earlier one first: --from 2026-08-03 --to 2026-11-28")
-
-    def read_calendar_file(history: RequestHistory) -> TermSections:
-        term_name = default_term(cluster, history) if term is None else term
-        require_term(term_name, history.terms)
-        names = {}
-        for kind, name in filters.items():
-            names[kind] = name and find_feed_subject(history, kind, name, [term_name])
-            if name and not names[kind]:
-                raise OperationError(f"there is no {kind} {name}", USAGE)
-        return select_sections(history, term_name, **names)
-
-    sections = query_longest_log(cluster, RequestHistory(), read_calendar_file, at=log_point)
+    history = listed_history(cluster, log_point)
+    term_name = default_term(cluster, history) if term is None else term
+    require_term(term_name, history.terms)
+    names = {}
+    for kind, name in filters.items():
+        names[kind] = name and find_feed_subject(history, kind, name, [term_name])
+        if name and not names[kind]:
+            raise OperationError(f"there is no {kind} {name}", USAGE)
+    sections = select_sections(history, term_name, **names)
     if first and last:
         try:
             return render_weekly_calendar(sections, first.date(), last.date())

@@ -18,7 +18,8 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import Receipt
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.command_log import local_log
+from ops.commands.log.queries import longest_history
 from ops.commands.rooms.imports.file_options import FileOptions
 from ops.commands.rooms.imports.import_output import (
     LANGUAGE,
@@ -80,7 +81,6 @@ from ops.text.translations import get_translations
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
 
 COLUMNS: Final = (
@@ -110,17 +110,17 @@ def import_request_file(
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config, assume_yes = current_configuration(cluster), options.yes
-    term, log = config.current_term if term is None else term, LocalImportLog(cluster)
+    term, log = config.current_term if term is None else term, local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
     try:
-        reader = log.query(partial(ListReader.for_term, config=config, term=term))
+        reader = ListReader.for_term(log.current(), config, term)
     except OperationError:  # no log on this machine, which the preview reports
         reader = ListReader.for_term(None, config, term)
     parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
     config = new_faculties.config
     sender = Sender.for_command(config)
     job = _TerminalImport(
-        log,
+        LocalImportLog(log),
         config,
         Actor.with_key(OPERATOR),
         term,
@@ -328,7 +328,7 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
 def _read_stored_receipts(preview: ListPreview, cluster: ClusterOptions) -> Mapping[str, Receipt]:
     if not any(row.seq for row in preview.rows):
         return {}
-    return query_longest_log(cluster, RequestHistory(), partial(stored_receipts, preview=preview), quiet=True)
+    return stored_receipts(longest_history(cluster), preview)
 
 
 def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
-from functools import partial
 
 import click
 
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import Principal
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_prompts import ask_yes_no
 from ops.commands.rooms.correction_submission import ENGLISH, dry_run_option
 from ops.commands.rooms.operator_requests import as_option
@@ -71,10 +71,10 @@ def undo_import(
       aulario undo-import --dry-run --dir cluster
       aulario undo-import 1532 --yes
     """
-    log, actor = LocalImportLog(cluster), Actor.with_key(principal)
+    log, actor = LocalImportLog(local_log(cluster)), Actor.with_key(principal)
     preview = preview_undo(log, actor, int(which) if which and which.isdecimal() else which, whole_term=is_whole_term)
     imported, plan = preview.imported, preview.plan
-    echo(printable_text(log.query(partial(_describe_import, imported))), err=True)
+    echo(printable_text(_describe_import(imported, local_log(cluster).current())), err=True)
     changes = plan.all_changes()
     if kept := kept_meetings_in_words(changes, ENGLISH):
         echo(f"note: {kept} --whole-term would change them too.", err=True)

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from ops.commands.log.options import at_option, log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.allocation_output import format_time_cell, print_allocations, print_records
 from ops.commands.rooms.options.allocation_filter import add_filter_options
 from ops.commands.rooms.options.write_back_option import WriteBackOptions, add_write_back_options, print_file_with_rooms
@@ -19,7 +19,6 @@ from ops.services.listings import AllocationFilter, viewed_day
 from ops.services.terms.term_dates import calendar_json_fields, find_term_calendar, format_term_break
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory, TermSummary
 
 TERM_COLUMNS = ("term", "state", "opened", "closed", "allocations", "classrooms", "labs")
@@ -86,14 +85,12 @@ def allocations(
       aulario allocations --into fall.xlsx > fall-rooms.xlsx
     """
     into.check(selected, output)
-
-    def print_from_history(history: RequestHistory) -> None:
-        if into.path is None:
-            print_allocations(history, selected, output, selected.first_day_to_show(history, at))
-        else:
-            print_file_with_rooms(into, history, selected, cluster, selected.first_day_to_show(history, at))
-
-    query_longest_log(cluster, RequestHistory(), selected.check, at=at, show=print_from_history)
+    history = listed_history(cluster, at)
+    selected.check(history)
+    if into.path is None:
+        print_allocations(history, selected, output, selected.first_day_to_show(history, at))
+    else:
+        print_file_with_rooms(into, history, selected, cluster, selected.first_day_to_show(history, at))
 
 
 @click.command("list")
@@ -111,20 +108,13 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
       aulario term list --dir cluster
       aulario term list cluster/server-a -o json
     """
-
-    def build_term_rows(history: RequestHistory) -> list[dict[str, Any]]:
-        allocations = AllocationHistory(history, viewed_day(history))
-        return [
-            (
-                _term_row(name, summary, allocations.rooms_in_use(name))
-                if output == TABLE
-                else _term_fields(name, summary)
-            )
-            | _date_fields(find_term_calendar(history, name, {}), output)
-            for name, summary in allocations.term_summaries().items()
-        ]
-
-    terms = query_longest_log(cluster, RequestHistory(), build_term_rows)
+    history = listed_history(cluster)
+    allocations = AllocationHistory(history, viewed_day(history))
+    terms = [
+        (_term_row(name, summary, allocations.rooms_in_use(name)) if output == TABLE else _term_fields(name, summary))
+        | _date_fields(find_term_calendar(history, name, {}), output)
+        for name, summary in allocations.term_summaries().items()
+    ]
     dates = DATE_FIELDS if any("first" in term for term in terms) else ()
     if output == TABLE:
         columns = (*TERM_COLUMNS, *dates)

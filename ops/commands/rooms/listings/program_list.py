@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 
 from ops.commands.log.options import log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.listings.allocation_output import ALL_WEEK
 from ops.commands.rooms.listings.closed_term_note import print_closed_term_note
 from ops.commands.rooms.options.default_term import default_term, term_option
@@ -88,28 +88,23 @@ def list_programs(cluster: ClusterOptions, term: str | None, by: str, output: st
       aulario program list --term 2026-1 -o xlsx > programs.xlsx
     """
     is_for_terminal = output == TABLE and terminal_width() is not None
-
-    def build_program_rows(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
-        if term is not None:
-            require_term(term, history.terms)
-        term_name = default_term(cluster, history) if term is None else term
-        if by == FACULTY:
-            return _rows_by_faculty(history, term_name)
-        list_command = pasteable_command("allocations", [], "--all", pasteable_option("--term", term_name))
-        print_closed_term_note(history, term_name, f"for the rooms that its programs had, use `{list_command}`")
-        today = viewed_day(history)
-        sections = PlacementQuery(history, term_name).sections if term_name in history.terms else ()
-        sections = [section.from_day(today) for section in sections]
-        rows = _rows_by_program(history, term_name, sections, today)
-        if not is_for_terminal:
-            return list(rows.values())
-        schedules = _schedule_cells(history, sections)
-        return [{**row, **_room_total_fields(row), **schedules.get(program, {})} for program, row in rows.items()]
-
-    rows = query_longest_log(cluster, RequestHistory(), build_program_rows)
+    history = listed_history(cluster)
+    if term is not None:
+        require_term(term, history.terms)
+    term_name = default_term(cluster, history) if term is None else term
     if by == FACULTY:
-        print_rows(rows, FACULTY_COLUMNS, output)
+        print_rows(_rows_by_faculty(history, term_name), FACULTY_COLUMNS, output)
         return
+    list_command = pasteable_command("allocations", [], "--all", pasteable_option("--term", term_name))
+    print_closed_term_note(history, term_name, f"for the rooms that its programs had, use `{list_command}`")
+    today = viewed_day(history)
+    sections = PlacementQuery(history, term_name).sections if term_name in history.terms else ()
+    sections = [section.from_day(today) for section in sections]
+    programs = _rows_by_program(history, term_name, sections, today)
+    rows = list(programs.values())
+    if is_for_terminal:
+        schedules = _schedule_cells(history, sections)
+        rows = [{**row, **_room_total_fields(row), **schedules.get(program, {})} for program, row in programs.items()]
     if output != JSON:
         rows = [{**row, "alike": ", ".join(row["alike"]) or None} for row in rows]
     if is_for_terminal:

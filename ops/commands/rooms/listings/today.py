@@ -12,7 +12,7 @@ import click
 
 from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.log.options import at_option, log_options
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_rows, print_table
@@ -87,13 +87,10 @@ def today(
     """
     cluster = cluster.with_cached_configuration()
     translate = get_translations("en")
-
-    def read_term_and_requests(history: RequestHistory) -> tuple[list[Overview], list[Mapping[str, Any]]]:
-        overviews = _read_overviews(history, cluster, term, on, at)
-        requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})
-        return overviews, [_request_row(booking, translate) for booking in requests]
-
-    overviews, request_rows = query_longest_log(cluster, RequestHistory(), read_term_and_requests, at=at)
+    history = listed_history(cluster, at)
+    overviews = _read_overviews(history, cluster, term, on, at)
+    requests = () if free else history.pending_requests(term, None if faculty_id is None else {faculty_id})
+    request_rows = [_request_row(booking, translate) for booking in requests]
     if free:  # the first term's grid already accounts for the others
         _print_free_rooms(overviews[0], output, translate)
     elif output != TABLE:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cache, partial
+from functools import cache
 
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
@@ -29,10 +29,10 @@ def parse_hours_option(text: str | None, weeks: Weeks = 0, *, field: str = "when
 
 def parse_times_option(text: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
     """Parse `--when` into the format of `Requirements.times`. Dates need a log on this machine."""
-    from ops.commands.log.queries import query_longest_log  # slow to import
+    from ops.commands.log.queries import longest_history  # slow to import
     from ops.commands.rooms.options.term_dates import read_calendar
 
-    calendar = cache(partial(read_calendar, cluster, term, partial(query_longest_log, quiet=True)))
+    calendar = cache(lambda: read_calendar(cluster, longest_history(cluster), term))
     if dates := parse_dates(text or "", weeks, calendar):
         print_notes([describe_dates(dates)])
         return resolve_dates(Requirements(dates=dates), calendar()).times

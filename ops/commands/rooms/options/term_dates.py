@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from datetime import date
 
 import click
@@ -11,7 +10,6 @@ from es.name_validation import normalize_nfc
 from nodes.rooms.configured_machine import configured_calendars
 from ops.commands.rooms.options.default_term import default_term, find_config_for_log
 from ops.config.cluster_options import ClusterOptions
-from ops.log.most_recent_log import query_current_log
 from ops.services.listings import require_term
 from ops.services.terms.term_dates import find_term_calendar
 from projections.rooms.domain.term_calendar import Break, InvalidDates, TermCalendar, parse_date
@@ -36,22 +34,16 @@ def parse_break_option(text: str) -> Break:
     return term_break
 
 
-def read_calendar(
-    cluster: ClusterOptions, term: str | None, query: Callable[..., TermCalendar | None] = query_current_log
-) -> TermCalendar | None:
-    """Return a term's dates from the log on this machine, or from the configuration if the term is not open yet.
+def read_calendar(cluster: ClusterOptions, history: RequestHistory, term: str | None) -> TermCalendar | None:
+    """Return a term's dates from the history, or from the configuration if the term is not open yet.
 
-    None selects the default term. Raise OperationError if there is no log or the term is unknown.
+    None selects the default term. Raise OperationError if the term is unknown.
     """
     config = find_config_for_log(cluster)
     term_calendars = {} if config is None else configured_calendars(config)
     upcoming_terms = () if config is None else (*(config.terms or ()), *term_calendars)
-
-    def read_term_calendar(history: RequestHistory) -> TermCalendar | None:
-        term_name = default_term(cluster, history) if term is None else term
-        current_term = history.directory.current_term or (config and config.term)
-        if term_name not in (*upcoming_terms, current_term):
-            require_term(term_name, history.terms)
-        return find_term_calendar(history, term_name, term_calendars)
-
-    return query(cluster, RequestHistory(), read_term_calendar)
+    term_name = default_term(cluster, history) if term is None else term
+    current_term = history.directory.current_term or (config and config.term)
+    if term_name not in (*upcoming_terms, current_term):
+        require_term(term_name, history.terms)
+    return find_term_calendar(history, term_name, term_calendars)

@@ -12,15 +12,14 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.principals import OPERATOR
+from ops.commands.log.command_log import local_log
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import REFUSED, OperationError
 from ops.lists.requests import RequestImport
-from ops.log.most_recent_log import query_current_log
 from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
 from ops.services.server_requests import send_directory_change
 from ops.text.formatting import format_count, printable_text
-from projections.rooms.history.store import RequestHistory
 
 
 class FacultiesToAdd:
@@ -65,7 +64,7 @@ class FacultiesToAdd:
 
     def _used_faculty_ids(self) -> list[int]:
         try:
-            return query_current_log(self._cluster, RequestHistory(), lambda history: list(history.faculties))
+            return list(local_log(self._cluster).current().faculties)
         except OperationError:  # no log on this machine; the primary refuses an id that is taken
             return []
 

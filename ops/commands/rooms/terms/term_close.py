@@ -9,6 +9,7 @@ import click
 from es.errors import LogError
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CloseRequest
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     ReplyOptions,
     as_option,
@@ -23,13 +24,11 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
 from ops.errors import OperationError
-from ops.log.most_recent_log import query_current_log
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.services.terms.lifecycle import plan_closing, preview_closing
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
-from projections.rooms.history.store import RequestHistory
 
 
 @click.command()
@@ -68,24 +67,21 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
 
 def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:
     """Describe what closing a term would end, according to the log on this machine. Return None if it is closed."""
-
-    def describe_from_history(history: RequestHistory) -> str | None:
-        term = history.terms.get(name)
-        if term is None:
-            return f"The log on this machine has no term {printable_text(name)}."
-        if term.closed_seq is not None:
-            return None
-        effects = preview_closing(history, name)
-        allocations, rooms = format_count(effects.allocations, "allocation"), format_count(effects.rooms, "room")
-        proposals = format_count(effects.proposals, "pending proposal")
-        return f"Closing term {printable_text(name)} ends {allocations} in {rooms}, and {proposals}."
-
     try:
-        return query_current_log(cluster, RequestHistory(), describe_from_history)
+        history = local_log(cluster).current()
     except (OperationError, LogError, PermissionError):
         return (
             f"Closing term {printable_text(name)} ends all of its allocations; this machine has no log to count them."
         )
+    term = history.terms.get(name)
+    if term is None:
+        return f"The log on this machine has no term {printable_text(name)}."
+    if term.closed_seq is not None:
+        return None
+    effects = preview_closing(history, name)
+    allocations, rooms = format_count(effects.allocations, "allocation"), format_count(effects.rooms, "room")
+    proposals = format_count(effects.proposals, "pending proposal")
+    return f"Closing term {printable_text(name)} ends {allocations} in {rooms}, and {proposals}."
 
 
 def _retry_command(request: CloseRequest, cluster_flags: str, principal: Principal) -> str:

@@ -12,7 +12,8 @@ import click
 from nodes.rooms.configured_machine import configured_calendars
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.command_log import local_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.correction_submission import (
     build_effect_details,
     dry_run_on_local_log,
@@ -37,8 +38,6 @@ from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.config.time_zone import today
 from ops.errors import REFUSED, OperationError
-from ops.log.committed_history import read_once_committed
-from ops.log.most_recent_log import query_current_log
 from ops.services.bookings.correction_effects import applied_effects
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
@@ -50,7 +49,6 @@ from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import Break, TermCalendar
-from projections.rooms.history.store import RequestHistory
 
 SHOWN_MAX: Final = 20
 
@@ -113,7 +111,7 @@ def term_dates(
     if first is not None and last is None:
         raise click.UsageError("give both FIRST and LAST, or neither")
     if first is None and not breaks and not drops:
-        _print_term_dates(name, read_calendar(cluster, name, query_longest_log), cluster, output)
+        _print_term_dates(name, read_calendar(cluster, listed_history(cluster), name), cluster, output)
         return
     start, end = (None, None) if first is None else (str(first), str(last))
     pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
@@ -158,12 +156,8 @@ def _preview_and_exit(command: SetTermDates, cluster: ClusterOptions, output: st
     result = dry_run_on_local_log(cluster, command)
     if (refusal := result.refusal) is not None:
         raise OperationError(printable_text(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
-
-    def read_new_calendar(history: RequestHistory) -> TermCalendar:
-        return changed_calendar(find_term_calendar(history, command.term, term_calendars), command)
-
     term_calendars = configured_calendars(cluster.load_configuration())
-    calendar = query_current_log(cluster, RequestHistory(), read_new_calendar)
+    calendar = changed_calendar(find_term_calendar(local_log(cluster).current(), command.term, term_calendars), command)
     print_dry_run({"semester": command.term}, _build_reply_details(calendar, result.effects, output), output)
 
 
@@ -171,15 +165,11 @@ def _read_change_details(
     command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None
 ) -> ReplyDetails:
     """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
-    seq, day = 0 if receipt is None else receipt.seq, today()
-
-    def read_details(history: RequestHistory) -> ReplyDetails | None:
-        if (calendar := find_term_calendar(history, command.term, {})) is None:
-            return None
-        details = _build_reply_details(calendar, applied_effects(history, command, seq, day), output)
-        return with_side_effects(details, history, command.term, receipt)
-
-    return read_once_committed(cluster, receipt, read_details) or build_effect_details(None, output)
+    history, seq = local_log(cluster).after(receipt), 0 if receipt is None else receipt.seq
+    if history is None or (calendar := find_term_calendar(history, command.term, {})) is None:
+        return build_effect_details(None, output)
+    details = _build_reply_details(calendar, applied_effects(history, command, seq, today()), output)
+    return with_side_effects(details, history, command.term, receipt)
 
 
 def _build_reply_details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:

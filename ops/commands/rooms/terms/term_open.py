@@ -13,6 +13,7 @@ from es.errors import LogError
 from es.name_validation import normalize_nfc
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Receipt
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.operator_requests import (
     ReplyDetails,
     ReplyOptions,
@@ -36,9 +37,8 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.errors import REFUSED, OperationError
-from ops.log.committed_history import read_once_committed
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import Actor, LocalHistory
+from ops.services.plans import Actor
 from ops.services.terms.opening import (
     RoomListEffects,
     TermRoomList,
@@ -54,12 +54,10 @@ from projections.rooms.queries.requests import RequestLifecycle
 Names = tuple[tuple[str, str], ...]
 
 
-def describe_released_allocations(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
-    """Describe the allocations that a successful command released. In JSON, `released` is null if they are unknown."""
-    released_requests = (
-        () if receipt is None else read_once_committed(cluster, receipt, partial(allocations_released_by, receipt.seq))
-    )
-    if released_requests is None:
+def _read_change_details(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
+    """Describe what a successful command released or affected. In JSON, `released` is null if that is unknown."""
+    history = local_log(cluster).after(receipt)
+    if history is None and receipt is not None:
         list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
         echo(
             "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
@@ -67,16 +65,10 @@ def describe_released_allocations(cluster: ClusterOptions, term: str, receipt: R
             err=True,
         )
         return ReplyDetails({"released": None}, ())
+    released_requests = allocations_released_by(receipt.seq, history) if history and receipt else ()
     lines = [f"released     {describe_allocation(lifecycle)}" for lifecycle in released_requests]
-    return ReplyDetails({"released": list(map(_allocation_json_fields, released_requests))}, lines)
-
-
-def _read_change_details(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
-    details = describe_released_allocations(cluster, term, receipt)
-    if details.fields["released"] is None:  # do not wait for the log a second time
-        return details
-    add_side_effects = partial(with_side_effects, details, name=term, receipt=receipt)
-    return read_once_committed(cluster, receipt, add_side_effects) or details
+    details = ReplyDetails({"released": list(map(_allocation_json_fields, released_requests))}, lines)
+    return details if history is None else with_side_effects(details, history, term, receipt)
 
 
 def _parse_rename(value: str) -> tuple[str, str]:
@@ -172,7 +164,7 @@ def open_term(
 def _preview_on_local_log(rooms: TermRoomList, cluster: ClusterOptions) -> RoomListEffects | None:
     """Return None if no log is readable here; the servers then refuse ambiguous changes."""
     try:
-        return LocalHistory(cluster).query(partial(preview_room_list, rooms=rooms))
+        return preview_room_list(local_log(cluster).current(), rooms)
     except (OperationError, LogError, PermissionError):
         return None
 

@@ -10,7 +10,8 @@ import click
 
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import Receipt
-from ops.commands.log.queries import query_longest_log
+from ops.commands.log.command_log import local_log
+from ops.commands.log.queries import listed_history
 from ops.commands.rooms.operator_requests import (
     ReplyDetails,
     ReplyOptions,
@@ -25,7 +26,6 @@ from ops.commands.terminal.output import output_option, print_json
 from ops.commands.web.command import warn_if_zone_is_unknown
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.log.committed_history import read_once_committed
 from ops.services.listings import require_term
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
@@ -41,7 +41,6 @@ from projections.rooms.domain.term_rules import (
     PENDING_MAX,
     TermRules,
 )
-from projections.rooms.history.store import RequestHistory
 
 _EMPTY_VALUES = {"hours": "any", "request_rooms": "all", "without_approval": "none"}
 _FLAGS = {"lock_past": "lock-past", "published": "publish"}
@@ -128,13 +127,10 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
 
 def _print_rules(name: str, cluster: ClusterOptions, output: str) -> None:
     config = cluster.load_configuration()
-
-    def read_rules(history: RequestHistory) -> TermRules | None:
-        if name not in (history.directory.current_term or config.term, *(config.terms or ())):
-            require_term(name, history.terms)
-        return history.rules(name)
-
-    rules = query_longest_log(cluster, RequestHistory(), read_rules)
+    history = listed_history(cluster)
+    if name not in (history.directory.current_term or config.term, *(config.terms or ())):
+        require_term(name, history.terms)
+    rules = history.rules(name)
     if output == JSON:
         print_json({"term": name, "rules": rules and rules.to_json_fields()})
     elif rules is None:
@@ -146,14 +142,11 @@ def _print_rules(name: str, cluster: ClusterOptions, output: str) -> None:
 
 def _read_new_rules(name: str, cluster: ClusterOptions, receipt: Receipt | None) -> ReplyDetails:
     """Describe all rules after a change. The reply has none, so this needs a local log."""
-
-    def read_details(history: RequestHistory) -> ReplyDetails | None:
-        if (rules := history.rules(name)) is None:
-            return None
-        details = ReplyDetails({"rules": rules.to_json_fields()}, _rule_lines(rules))
-        return with_side_effects(details, history, name, receipt)
-
-    return read_once_committed(cluster, receipt, read_details) or ReplyDetails({}, ())
+    history = local_log(cluster).after(receipt)
+    if history is None or (rules := history.rules(name)) is None:
+        return ReplyDetails({}, ())
+    details = ReplyDetails({"rules": rules.to_json_fields()}, _rule_lines(rules))
+    return with_side_effects(details, history, name, receipt)
 
 
 def _format_value(rule: str, value: Any) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from nodes.rooms.principals import Principal
-from ops.commands.log.queries import LongestHistory
+from ops.commands.log.queries import longest_history
 from ops.commands.rooms.operator_requests import as_option
 from ops.commands.terminal.options import NAME, cluster_options, require_valid_name
 from ops.commands.terminal.output import print_notes
@@ -35,7 +35,7 @@ def use(name: str, principal: Principal, cluster: ClusterOptions) -> None:
     """
     require_valid_name("TERM", name)
     config = cluster.load_configuration()
-    plan = plan_current_term(LongestHistory(cluster), config, Actor.with_key(principal), name)
+    plan = plan_current_term(lambda: longest_history(cluster), config, Actor.with_key(principal), name)
     send_directory_change(config, plan.command, plan.role, "choose the term")
     click.echo(f"The current term is {printable_text(name)}.")
     print_notes(note.text() for note in plan.notes)

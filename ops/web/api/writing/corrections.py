@@ -24,7 +24,7 @@ from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.effect_records import SectionEffect, effect_records
 from ops.services.days import DayRange
 from ops.services.json_types import Input, Receipt, to_api_receipt
-from ops.services.plans import Actor, LoadedHistory
+from ops.services.plans import Actor
 from ops.services.server_requests import ignored_start_date_warning
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
@@ -142,11 +142,11 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         reason=validate_name("reason", body.reason),
         may_be_retry=not body.dry_run,
     )
-    plan = correct.plan_correction(LoadedHistory(api.history), call.person.actor, correction, attempt)
+    plan = correct.plan_correction(api.history, call.person.actor, correction, attempt)
     if plan.problem is not None:
         # Only amendments can be invalid because of an earlier attempt. Raise any other problem before sending.
         without_amendments = replace(correction, amendments=())
-        correct.plan_correction(LoadedHistory(api.history), Actor.with_key(plan.role), without_amendments, Attempt())
+        correct.plan_correction(api.history, Actor.with_key(plan.role), without_amendments, Attempt())
     command, digest = plan.command, request_digest(body)
     if len(command.changes) > PLACEMENT_CHANGES_MAX:
         raise invalid_field_error("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")

@@ -19,7 +19,6 @@ from ops.services.bookings.release import AlreadyCancelled, BookingRelease, plan
 from ops.services.days import DayRange
 from ops.services.errors import NotFound
 from ops.services.json_types import Receipt, to_api_receipt
-from ops.services.plans import LoadedHistory
 from ops.services.server_requests import command_to_request, ignored_start_date_warning
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import Call
@@ -68,7 +67,7 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
     release = BookingRelease(days=DayRange(parameters.first, parameters.until, parameters.on, parameters.whole_term))
     _, booking = current_booking(api.history, *key) or ("", None)
     try:
-        plan = plan_release(LoadedHistory(api.history), actor, key, release, Attempt(reason=reason))
+        plan = plan_release(lambda: api.history, actor, key, release, Attempt(reason=reason))
     except NotFound:
         raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION) from None
     except AlreadyCancelled:  # the call has no id, so this is how a retry is recognized

@@ -22,7 +22,6 @@ from ops.services.bookings.submit import ignored_requirements_warning
 from ops.services.days import DayRange
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.json_types import Input, Receipt, to_api_receipt
-from ops.services.plans import LoadedHistory
 from ops.services.terms.term_dates import find_term_calendar
 from ops.text.amendments import summarize_meetings
 from ops.text.translations import get_translations
@@ -127,7 +126,7 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         booking.room = _require_single_room(api, term, body)
     if body.hold or actor.owner:
         return await _hold_rooms(call, booking)
-    request, transaction_id = plan_booking(LoadedHistory(api.history), api.config, actor, booking).command, booking.id
+    request, transaction_id = plan_booking(lambda: api.history, api.config, actor, booking).command, booking.id
     if awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record_in_audit_trail, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
@@ -189,7 +188,7 @@ def awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> bool
 
 async def _hold_rooms(call: Call, booking: NewBooking) -> RequestResult:
     api, owner = call.api, call.person.owner
-    reserve = plan_hold(LoadedHistory(api.history), api.config, call.person.actor, booking).command
+    reserve = plan_hold(lambda: api.history, api.config, call.person.actor, booking, finds_program=True).command
     if not owner:
         return await _send_reserve(call, reserve, "had rooms held")
     if api.history.rules(reserve.term) is None:  # its servers may be too old to know requesters

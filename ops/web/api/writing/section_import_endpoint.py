@@ -16,7 +16,6 @@ from ops.services.imports.section_import import SectionsToImport, check_sections
 from ops.services.imports.section_list_parser import SectionList
 from ops.services.imports.section_results import ImportResult
 from ops.services.json_types import Input
-from ops.services.plans import LoadedHistory
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, unavailable_error
@@ -62,7 +61,7 @@ async def run_import(call: Call, sections: SectionsToImport, *, is_preview: bool
     """Start an import or attach to an identical one, and wait for its result. Raises ApiError."""
     api = call.api
     try:
-        faculty_ids = check_sections(LoadedHistory(api.history), api.config, call.person.actor, sections)
+        faculty_ids = check_sections(api.history, api.config, call.person.actor, sections)
     except OperationError as error:
         raise import_error(error) from None
     api.term(sections.term)

@@ -11,7 +11,7 @@ from nodes.rooms.configured_machine import create_machine
 from nodes.rooms.wire.directory_messages import DIR
 from nodes.rooms.wire.fields import FieldError, read
 from ops.config.time_zone import set_display_zone, set_logged_zone
-from ops.log.reader import apply_updates
+from ops.log.local_log import empty_history
 from projections.rooms.commands import SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised, TimeZoneChosen
@@ -77,7 +77,9 @@ def test_history_before_the_choice_keeps_the_files_zone(driver, request):
     request.addfinalizer(lambda: set_display_zone(None))
     set_display_zone("America/Bogota")
     set_logged_zone("Asia/Tokyo")
-    apply_updates(history := RequestHistory(), driver.batches)
+    history = empty_history()
+    for batch in driver.batches:
+        history.apply(batch)
     assert str(history.moment(history.seq)) == "2031-03-09 21:00"
 
 

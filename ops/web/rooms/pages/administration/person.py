@@ -13,7 +13,7 @@ from es.name_validation import normalize_nfc
 from nodes.rooms import principals
 from ops.cluster.grants.model import LINK, AccessGrant, NoPrimary
 from ops.services.people import plan_removal, plan_roles, plan_unbinding
-from ops.services.plans import CommandPlan, LoadedHistory
+from ops.services.plans import CommandPlan
 from ops.text.roles import COORDINATOR, OPERATOR, READER, REQUESTER, ROLE_OF_KIND
 from ops.web.actions.account_names import find_other_spellings, is_same_person
 from ops.web.actions.page_action import PageAction
@@ -72,7 +72,7 @@ def assign_role(
 
 
 def clear_binding(request: Request, history: RequestHistory, account: str) -> Response:
-    plan = plan_unbinding(LoadedHistory(history), signed_in_user(request).actor, account)
+    plan = plan_unbinding(lambda: history, signed_in_user(request).actor, account)
     if not _send(request, "cleared a binding", plan):
         raise NoPrimary
     return _redirect_to_person(request, account)

@@ -20,7 +20,6 @@ from nodes.rooms.wire.schema import Res
 from ops.errors import OperationError
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.rooms import RoomImport, read_rooms
-from ops.services.plans import LoadedHistory
 from ops.services.terms.lifecycle import plan_closing, plan_current_term
 from ops.services.terms.opening import RoomListEffects, TermRoomList, find_source_term, plan_opening, preview_room_list
 from ops.services.terms.term_rules import status_of
@@ -245,7 +244,7 @@ def build_routes(
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
         action = PageAction(request, "chose the current term", term=name)
         try:
-            plan = plan_current_term(LoadedHistory(follower.history), config, action.person.actor, name)
+            plan = plan_current_term(lambda: follower.history, config, action.person.actor, name)
         except OperationError as error:
             raise HTTPException(404, str(error)) from None
         answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)

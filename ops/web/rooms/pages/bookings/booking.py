@@ -15,7 +15,6 @@ from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.config.time_zone import now, today
 from ops.services.bookings.book import plan_booking
 from ops.services.bookings.hold import plan_hold
-from ops.services.plans import LoadedHistory
 from ops.text.refusals import translate_refusal
 from ops.web.actions.commands import CommandSender, operator_principal, wait_for_request_number
 from ops.web.actions.page_action import PageAction
@@ -196,9 +195,9 @@ def build_routes(
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
             return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"}, fragment)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
-        arguments = LoadedHistory(history), config, person.actor, booking.to_booking(term)
+        arguments = lambda: history, config, person.actor, booking.to_booking(term)
         if person.is_requester:
-            response = await action.hold_or_answer(sender, plan_hold(*arguments).command)
+            response = await action.hold_or_answer(sender, plan_hold(*arguments, finds_program=True).command)
         else:
             response = await action.book(sender, faculty_id, plan_booking(*arguments).command)
         if response is None or (isinstance(response, Res) and response.status == UNKNOWN):

@@ -17,7 +17,6 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.change import BookingChange, plan_change
 from ops.services.bookings.fields import BookingFields
 from ops.services.errors import InvalidInput, input_error_in_words
-from ops.services.plans import LoadedHistory
 from ops.text.dates import requested_times_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.refusals import held_room_in_words
@@ -112,9 +111,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
             change = BookingChange(fields=BookingFields(**values), days=days_from_form(form))
 
             def plan() -> CorrectPlacements:
-                return plan_change(
-                    LoadedHistory(history), signed_in_user(request).actor, editor.key, change, Attempt()
-                ).command
+                return plan_change(history, signed_in_user(request).actor, editor.key, change, Attempt()).command
 
             command = plan()
             editor.requirements_after(command)  # unlike the servers' refusals, the editor's are translated

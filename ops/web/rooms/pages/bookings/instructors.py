@@ -16,7 +16,6 @@ from ops.services.bookings.change import BookingChange, plan_change
 from ops.services.bookings.fields import BookingFields
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, input_error_in_words
-from ops.services.plans import LoadedHistory
 from ops.text.instructors import instructors_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
@@ -67,7 +66,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
         def plan() -> CorrectPlacements:
             change = _parse_change(values, booking.calendar, translate)
             attempt = Attempt(reason=translate("preview.reasons.instructors"))
-            return plan_change(LoadedHistory(follower.history), person.actor, booking.key, change, attempt).command
+            return plan_change(follower.history, person.actor, booking.key, change, attempt).command
 
         if request.method != "POST":
             return render_form({})

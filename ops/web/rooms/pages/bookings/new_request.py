@@ -25,7 +25,6 @@ from ops.services.bookings.new_requests import apply_date_range
 from ops.services.bookings.submit import were_hours_ignored
 from ops.services.days import DayRange
 from ops.services.imports.term_for_import import RoomRequest, inherit_denied_row_origin
-from ops.services.plans import LoadedHistory
 from ops.text.dates import requested_times_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import translate_refusal
@@ -162,7 +161,7 @@ def build_routes(
         values = _read_form_values(await read_form(request))
         if (booking := booking_from_form(request, values)) is None:
             return _redirect(PATH, values | {"revisar": "1"})
-        plan = plan_booking(LoadedHistory(follower.history), config, signed_in_user(request).actor, booking)
+        plan = plan_booking(lambda: follower.history, config, signed_in_user(request).actor, booking)
         faculty_id, program_request = booking.faculty, keep_origin(values, plan.command)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         response = await action.book(command_sender, faculty_id, program_request)
@@ -187,7 +186,7 @@ def build_routes(
         if (booking := booking_from_form(request, values)) is None:
             return _redirect(PATH, values | {"revisar": "1"})
         faculty_id, booking.term = booking.faculty, booking.term or map_builder.default_term
-        plan = plan_hold(LoadedHistory(follower.history), config, signed_in_user(request).actor, booking)
+        plan = plan_hold(lambda: follower.history, config, signed_in_user(request).actor, booking, finds_program=True)
         reserve = keep_origin(values, plan.command)
         action = PageAction(request, "had rooms held", faculty=faculty_id, transaction=values["id"])
         answer = await action.hold_or_answer(command_sender, reserve)

@@ -17,7 +17,6 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.hold import plan_hold_answer
 from ops.services.bookings.release import BookingRelease, plan_release
-from ops.services.plans import LoadedHistory
 from ops.services.server_requests import command_to_request
 from ops.text.dates import requested_times_in_words
 from ops.text.effects import schedule_changes_in_words
@@ -93,7 +92,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
         )
         release = BookingRelease(days=days_from_form(form), rooms=rooms)
-        plan = plan_release(LoadedHistory(follower.history), person.actor, booking.key, release, attempt)
+        plan = plan_release(lambda: follower.history, person.actor, booking.key, release, attempt)
         retry_url = f"{url}&id={quote(attempt.id)}&visto={attempt.read_seq}"
         answer = await action.send(sender, command_to_request(plan.command), plan.role)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):

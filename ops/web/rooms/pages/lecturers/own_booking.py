@@ -20,7 +20,6 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.hold import plan_hold_answer
 from ops.services.bookings.release import BookingRelease, plan_release
-from ops.services.plans import LoadedHistory
 from ops.services.server_requests import command_to_request
 from ops.web.actions.commands import CommandSender, parse_displayed_seq
 from ops.web.actions.page_action import PageAction
@@ -119,7 +118,7 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         key = str(form.get("sesion", ""))
         if key == ALL_MEETINGS and meetings:
             actor = signed_in_user(request).actor
-            command = plan_release(LoadedHistory(history), actor, booking.key, BookingRelease(), attempt).command
+            command = plan_release(lambda: history, actor, booking.key, BookingRelease(), attempt).command
         elif key in meetings:
             day, start, _ = meetings[key]
             base = attempt.empty_correction(booking.term.name, principals.faculty(booking.faculty_id), history.seq)

@@ -25,7 +25,6 @@ from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.shared_closures import moves_needed_in_other_terms
 from ops.services.days import DayRange
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
-from ops.services.plans import LoadedHistory
 from ops.text.corrections import requirements_in_words
 from ops.text.dates import date_range_in_words, dates_in_words
 from ops.text.translations import Translations
@@ -183,7 +182,7 @@ def build_routes(
             return RedirectResponse(f"{url}&mal=elegida", 303)
 
         def plan(correction: TermCorrection, attempt: Attempt) -> CorrectPlacements:
-            return plan_correction(LoadedHistory(history), signed_in_user(request).actor, correction, attempt).command
+            return plan_correction(history, signed_in_user(request).actor, correction, attempt).command
 
         # A preview gets its own id, because a form that is submitted again after Back describes another correction.
         form_id = None if form.get("vista") else form.get("id")
