@@ -46,6 +46,13 @@ class Actor(NamedTuple):
             raise Forbidden(f"{self.name} does not act for an operator")
         return self.require_role(principals.faculty(min(faculty_ids)))
 
+    def roles_for_booking(self, faculty_id: int) -> tuple[Principal, Principal]:
+        """Return the role that sends a change of a booking, and the one that the log names. Raises Forbidden."""
+        if self.owner:
+            return principals.REQUESTER, principals.faculty(faculty_id)
+        role = self.role_for([faculty_id])
+        return role, role
+
     def require_role(self, role: Principal) -> Principal:
         """Return `role`, or a key's own role. Raises Forbidden."""
         if self.is_key:

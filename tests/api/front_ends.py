@@ -45,8 +45,18 @@ class FrontEnd:
         """Ids must be unique in the cluster, so they include the term."""
         return f"{self.term}-{name}"
 
+    def end_series(self, name, last):
+        return self.change(name, last=last)
+
     def rooms_of(self, name):
         return self.listed_row(name)["rooms"]
+
+    def week_of(self, name, monday):
+        """Return a booking's meetings in one week, such as `Mon08@A-1`."""
+        with aulario.connect(self.api.url, token=_token_for(self.api, ADMIN)) as client:
+            meetings = client.meetings(self.full_id(name), faculty=1)
+        week = [each for each in meetings if 0 <= (each.start.date() - date.fromisoformat(monday)).days < 7]
+        return ",".join(f"{each.start:%a%H}@{each.room}" for each in week) or "none"
 
     def listed_row(self, name):
         rows = self.api.get("/requests", term=self.term)["requests"]
@@ -81,6 +91,18 @@ class Commands(FrontEnd):
 
     def close_room(self, room):
         return self._run("room", "close", room, "--move", "--term", self.term, "--as", self.role, reason="leak")
+
+    def move_meeting(self, _name, on, room, to):
+        return self._run("room", "move", room, to, "--as", self.role, term=self.term, on=on, reason="noise")
+
+    def reschedule_meeting(self, name, on, day, start, end):
+        return self.change(name, on=on, when=f"{day} {start}-{end}")
+
+    def restore_meeting(self, name, on):
+        return self._run("change", self.full_id(name), "--restore", "--as", self.role, on=on)
+
+    def undo(self, seq):
+        return self._run("room", "undo", seq, "--as", self.role, reason="mistake")
 
     def read_events(self, after):
         process = running_cluster.aulario("log", "export", "--since", after, "--dir", self.api.directory)
@@ -126,7 +148,7 @@ class Pages(FrontEnd):
 
     def release(self, name, on=None):
         if on:
-            return self._confirm(f"/reunion/cancelar?fecha={on}&hora=08:00&solicitud={self.listed_row(name)['seq']}")
+            return self._change_meeting("cancelar", name, on)
         response = self._post(f"{self._path(name)}/liberar", motivo="over")
         return self._shown_result(name) if response.status == 200 else self._refusal(response)
 
@@ -135,6 +157,22 @@ class Pages(FrontEnd):
             "/aulas/corregir", periodo=self.term, accion="cerrar", elegida=room, mudar=1, motivo="leak"
         )
         return "CHANGED" if "/registro" in response.url else self._refusal(response)
+
+    def move_meeting(self, name, on, room, to):
+        return self._change_meeting("mover", name, on, aula=room, destino=to)
+
+    def reschedule_meeting(self, name, on, day, start, end):
+        return self._change_meeting("horario", name, on, dia=day, desde=start, hasta=end, vista=1)
+
+    def restore_meeting(self, name, on):
+        return self._change_meeting("restaurar", name, on)
+
+    def undo(self, seq):
+        return self._confirm(f"/registro/{seq}/deshacer")
+
+    def _change_meeting(self, step, name, on, **query):
+        query |= {"fecha": on, "hora": "08:00", "solicitud": self.listed_row(name)["seq"]}
+        return self._confirm(f"/reunion/{step}?{urlencode(query)}")
 
     def fall_behind(self):
         self.seen = self.writer.last_seq()
@@ -195,6 +233,23 @@ class HttpApi(FrontEnd):
     def close_room(self, room):
         return self._correct(None, reason="leak", closes=[room], move=True)
 
+    def move_meeting(self, name, on, room, to):
+        change = {"faculty_id": 1, "transaction_id": self.full_id(name), "room": room, "to": to}
+        return self._correct(None, reason="noise", on=on, changes=[change])
+
+    def reschedule_meeting(self, name, on, day, start, end):
+        return self._amend(name, on, "new meeting times", dates=[f"{day} {start}-{end}"])
+
+    def restore_meeting(self, name, on):
+        return self._amend(name, on, "meeting restored", restore=True)
+
+    def end_series(self, name, last):
+        return self._amend(name, None, "new dates", until=last)
+
+    def _amend(self, name, on, reason, **values):
+        amendment = {"faculty_id": 1, "transaction_id": self.full_id(name), **values}
+        return self._correct(None, reason=reason, on=on, amendments=[amendment])
+
     def read_events(self, after):
         return "READ" if self.api.call("GET", f"/events?after={after}").status == 200 else "INVALID"
 
@@ -246,6 +301,9 @@ class Python(FrontEnd):
 
     def release(self, name, **values):
         return self._call(self._client.release, self.full_id(name), reason="over", **values)
+
+    def reschedule_meeting(self, name, on, day, start, end):
+        return self.change(name, on=on, when=f"{day} {start}-{end}")
 
     def read_events(self, after):
         try:

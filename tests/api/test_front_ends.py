@@ -18,6 +18,7 @@ from tests.api.front_ends import ADMIN, FRONT_ENDS, Commands, HttpApi, Pages, Py
 from tests.api.writing import Writer, open_term
 
 WHEN, MONDAY, TUESDAY = "MO 08:00-10:00", "2026-09-07", "2026-09-08"
+MONDAYS = MONDAY, "2026-09-14"
 BOOKED, HELD, CORRECTED = ("Reserved", "Confirmed"), ("Reserved",), ("Corrected",)
 BOOKING_EVENTS = {*BOOKED, "Denied", "Rejected", "Corrected", "Released"}
 VARYING = {"term", "semester", "transaction_id", "deadline", "attribution", "moment"}
@@ -50,6 +51,21 @@ def repeat_change_after_another(user):
     return [user.change("a", **first), user.change("a", seats=50), user.change("a", **first)]
 
 
+def undo_cancellation(user):
+    user.release("a", on=MONDAY)
+    return [user.week_of("a", MONDAY), user.undo(last_correction(user)), user.week_of("a", MONDAY)]
+
+
+def undo_closure(user):
+    user.writer.correct("closure", closes=["A-1"], move=True)
+    return [user.undo(last_correction(user))]
+
+
+def last_correction(user):
+    events = user.writer.events_after(user.listed_row("a")["seq"])
+    return max(event["seq"] for event in events if event["type"] == "Corrected")
+
+
 ROWS = {
     # Ordinary calls
     "book": Row(lambda user: [user.book("b", when=WHEN, seats=35)], "ACCEPTED", BOOKED),
@@ -71,6 +87,56 @@ ROWS = {
     ),
     "release": Row(lambda user: [user.release("a")], "RELEASED", ("Released",)),
     "close a room": Row(lambda user: [user.close_room("A-1")], "CHANGED", CORRECTED, without=(Python, RemotePython)),
+    # One meeting. The pages have their own reasons.
+    "move one meeting": Row(
+        lambda user: [user.move_meeting("a", MONDAY, "A-1", "A-3"), *(user.week_of("a", day) for day in MONDAYS)],
+        "CHANGED Mon08@A-3 Mon08@A-1",
+        CORRECTED,
+        without=(Python, RemotePython),
+        other_events=(Pages,),
+    ),
+    "reschedule one meeting": Row(
+        lambda user: [
+            user.reschedule_meeting("a", MONDAY, TUESDAY, "14:00", "16:00"),
+            *(user.week_of("a", day) for day in MONDAYS),
+        ],
+        "CHANGED Tue14@A-1 Mon08@A-1",
+        CORRECTED,
+        other_events=(Pages,),
+    ),
+    "cancel and restore one meeting": Row(
+        lambda user: [
+            user.release("a", on=MONDAY),
+            user.week_of("a", MONDAY),
+            user.restore_meeting("a", MONDAY),
+            user.week_of("a", MONDAY),
+        ],
+        "CHANGED none CHANGED Mon08@A-1",
+        CORRECTED * 2,
+        without=(Python, RemotePython),
+        other_events=(Pages,),
+    ),
+    "restore a meeting that takes place": Row(
+        lambda user: [user.restore_meeting("a", MONDAY)], "INVALID", without=(Python, RemotePython)
+    ),
+    "amend the last day": Row(
+        lambda user: [user.end_series("a", TUESDAY), *(user.week_of("a", day) for day in MONDAYS)],
+        "CHANGED Mon08@A-1 none",
+        CORRECTED,
+        without=(Pages,),
+    ),
+    # Undo
+    "a faculty undoes its cancellation": Row(
+        undo_cancellation,
+        "none CHANGED Mon08@A-1",
+        CORRECTED * 2,
+        role="faculty:1",
+        without=(HttpApi, Python, RemotePython),
+        other_events=(Pages,),
+    ),
+    "a faculty undoes a closure": Row(
+        undo_closure, "FORBIDDEN", CORRECTED, role="faculty:1", without=(HttpApi, Python, RemotePython)
+    ),
     # Retries
     "repeat a booking": Row(lambda user: [user.book("b", when=WHEN) for _ in "12"], "ACCEPTED ACCEPTED", BOOKED),
     "reuse an id for other seats": Row(lambda user: [user.book("a", when=WHEN, seats=35)], "CONFLICT"),

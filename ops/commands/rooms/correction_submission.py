@@ -90,8 +90,7 @@ class CorrectionDraft(NamedTuple):
     """A correction, its term's calendar, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id. `during_option` is the option `--during` as it was given. `question` asks for a
-    confirmation.
+    look up its result by id. `during_option` is the option `--during` as it was given.
     """
 
     command: CorrectPlacements | Release
@@ -99,7 +98,6 @@ class CorrectionDraft(NamedTuple):
     calendar: TermCalendar | None
     problem: str = ""
     during_option: str = ""
-    question: str = ""
 
     @staticmethod
     def from_plan(

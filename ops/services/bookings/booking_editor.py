@@ -343,11 +343,6 @@ class SelectedMeetings(NamedTuple):
         weekdays = [span[0] // SLOTS_A_DAY for span in meetings(hours) if _slots_to_minutes(*span) == (start, end)]
         return weekdays if day.weekday() in weekdays else []
 
-    def select_in(self, editor: BookingEditor) -> SelectedMeetings:
-        """Select the same meetings in a later version of the booking."""
-        day, start, _ = self.occurrence
-        return editor.select_meeting(day, start, (), self.room, includes_later=self.includes_later)
-
     def cancel(self) -> CorrectPlacements:
         """Cancel the meetings. A booking that loses them all is kept, because a release could not be undone."""
         command = self._build_amendment(cancels=True)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from datetime import date
 from typing import NamedTuple
 
 from ops.services.bookings.attempts import Attempt
@@ -10,6 +11,7 @@ from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorrection
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
+from ops.services.bookings.fields import BookingFields
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
@@ -27,6 +29,14 @@ class RoomMove(NamedTuple):
     meeting_at: Hours = ()
 
 
+def build_amendment(
+    key: tuple[int, str], fields: BookingFields, first: date | None, last: date | None, *, cancels: bool
+) -> Amendment:
+    """Return the amendment that gives a booking new values or a new first or last day, or cancels its meetings."""
+    first_day, last_day = (str(day) if day else None for day in (first, last))
+    return Amendment(*key, first=first_day, last=last_day, cancels=cancels, **fields.values)
+
+
 @dataclass(kw_only=True)
 class TermCorrection:
     """The corrections on `days`, at the weekly hours `during`. Raises InvalidInput.
@@ -34,7 +44,7 @@ class TermCorrection:
     - `room_move` and `swap` apply to all sections in a room, and `changes` to one each
     - `move`: find rooms for the sections in `closes` that have no change
     - `returns`: move the sections that a closure displaced back to `reopens`
-    - `restore`: the one amendment restores the meeting of the day `on`, instead of having values
+    - `restores`: the indexes of the amendments that restore the meeting of the day `on`, which must stand alone
     - `seq`: the event whose state the user saw, if not the last
     """
 
@@ -49,14 +59,21 @@ class TermCorrection:
     reopens: tuple[str, ...] = ()
     returns: bool = False
     amendments: tuple[Amendment, ...] = ()
-    restore: bool = False
+    restores: tuple[int, ...] = ()
     allow_unplaced: bool = False
     seq: int | None = None
 
     def __post_init__(self) -> None:
+        has_others = self.amendments[1:] or self.changes or self.closes or self.reopens
+        for index, amendment in enumerate(self.amendments):
+            has_values = amendment.values or amendment.cancels
+            if index in self.restores and (self.days.on is None or has_values or has_others):
+                raise InvalidInput(f"amendments[{index}].restore", "invalid_input.restore")
+            if index not in self.restores and not has_values:
+                raise InvalidInput(f"amendments[{index}]", "invalid_input.empty_amendment")
         if self.move and not self.closes:
             raise InvalidInput("move", "invalid_input.move_without_closure")
-        if self.during and not self.restore and not all(each.may_be_limited_to_hours for each in self.amendments):
+        if self.during and not self.restores and not all(each.may_be_limited_to_hours for each in self.amendments):
             raise InvalidInput("amendments", "invalid_input.during_with_values")
 
 
@@ -74,6 +91,8 @@ def plan_correction(
     empty = attempt.empty_correction(correction.term, "", history.seq)
     command, problem = attempt.build(empty, correction.days, lambda: _build_correction(history, empty, correction))
     role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])
+    if problem is not None and correction.amendments:  # raise a problem that no earlier amendment can have caused
+        plan_correction(history, Actor.with_key(role), replace(correction, amendments=()), Attempt())
     return CommandPlan(command._replace(actor=str(role)), role, problem=problem)
 
 
@@ -105,10 +124,10 @@ def _build_correction(
     for amendment in correction.amendments:
         term, booking = current_booking(history, amendment.faculty_id, amendment.transaction_id) or ("", None)
         if booking is None or term != command.term:
-            if correction.restore:
+            if correction.restores:
                 raise InvalidCorrection("not_cancelled", {"section": amendment.transaction_id})
             amendments.append(amendment)  # the servers refuse it
-        elif correction.restore and (day := correction.days.on):
+        elif correction.restores and (day := correction.days.on):
             return BookingEditor(booking, command._replace(at=None)).restore_meeting(day, during=scope.hours)
         else:
             amendments.append(BookingEditor(booking, command).validate_amendment(amendment, scope))

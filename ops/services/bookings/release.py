@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from nodes.rooms import principals
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import build_release_command, release_needs_calendar
 from ops.services.bookings.change import confirmed_state, find_booking
@@ -52,8 +51,7 @@ def plan_release(
     Without `checks_first_day`, only a cancellation reads the history. The primary can decide any other release alone.
     """
     faculty_id, booking_id = key
-    role = principals.REQUESTER if actor.owner else actor.role_for([faculty_id])
-    logged_actor = principals.faculty(faculty_id) if actor.owner else role
+    role, logged_actor = actor.roles_for_booking(faculty_id)
     if attempt.reason is None and role.kind == "operator":
         raise InvalidInput("reason", "invalid_input.reason_required")
     scope = CorrectionScope.of(release.days, release.during)

@@ -34,19 +34,17 @@ from ops.config.time_zone import current_moment
 from ops.errors import REFUSED, OperationError
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correct import RoomMove, TermCorrection, plan_correction
+from ops.services.bookings.undo import plan_undo
 from ops.services.logged_settings import current_configuration
-from ops.services.plans import CommandPlan
 from ops.text.actors import person_in_words
 from ops.text.effects import effects_in_words, meeting_days_in_words
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.undo import (
     MeetingsEnded,
     UndoRefused,
-    inverse_of,
     is_made_by,
     last_correction,
     meetings_ended_since,
@@ -266,22 +264,7 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: _CorrectionOp
     attempt, term = options.attempt(), options.cluster.load_configuration().term
     # Only an operator's commands name an account in the log.
     caller = invoking_user_name() if options.principal.kind == "operator" else Attribution()
-    draft = _draft_undo(local_log(options.cluster).current(), seq, attempt, term, caller, is_whole_term, options)
-    if draft.question and sys.stdin.isatty() and not options.is_dry_run:
-        ask_confirmation(draft.question, yes)
-    submit_correction(draft, options.submission_options)
-
-
-def _draft_undo(
-    history: RequestHistory,
-    seq: int | None,
-    attempt: Attempt,
-    term: str,
-    caller: Attribution,
-    is_whole_term: bool,
-    options: _CorrectionOptions,
-) -> CorrectionDraft:
-    """Build the undo of event `seq`, or of the caller's last correction. Raise OperationError if there is none."""
+    history, sender = local_log(options.cluster).current(), options.submission_options
     now = None if is_whole_term else current_moment()  # only loading the history sets the logged time zone
     base = attempt.empty_correction(term, options.principal, history.seq)
     seq = seq or last_correction(history, base.actor, caller)
@@ -289,14 +272,15 @@ def _draft_undo(
         who = f"{caller.name} ({base.actor})" if caller.name else base.actor
         raise OperationError(printable_text(f"{who} has made no correction; give the SEQ of the one to undo"), REFUSED)
     flags = "--whole-term" if now is None else "", pasteable_option("--reason", options.reason)
-    retry_command = pasteable_command("room undo", (seq,), *flags, *retry_options(base, options.submission_options))
+    retry_command = pasteable_command("room undo", (seq,), *flags, *retry_options(base, sender))
     try:
-        command = inverse_of(history, seq, base.transaction_id, base.actor, base.reason, now)
+        plan = plan_undo(history, sender.actor, seq, attempt, now)
     except UndoRefused as refusal:
         remedy = "; add --whole-term to change past meetings too" if isinstance(refusal, MeetingsEnded) else ""
         if not attempt.may_be_retry:
             raise OperationError(printable_text(f"{refusal}{remedy}"), REFUSED) from None
-        return CorrectionDraft(base, retry_command, None, f"{refusal}{remedy}")
+        submit_correction(CorrectionDraft(base, retry_command, None, f"{refusal}{remedy}"), sender)
+        return
     note = history.event_summary(seq)
     assert note is not None, "a correction is stored as a note"
     author = person_in_words(history, seq, ENGLISH) or note.actor
@@ -307,10 +291,9 @@ def _draft_undo(
         remedy = "add --whole-term" if options.is_dry_run else f"undo this undo, then undo {seq} with --whole-term"
         echo(f"note: the meetings on {days} stay as they were; to change them too, {remedy}", err=True)
     is_own = note.actor == base.actor and is_made_by(history, seq, caller)
-    draft = CorrectionDraft.from_plan(
-        history, CommandPlan(command._replace(read_seq=base.read_seq), options.principal), retry_command
-    )
-    return draft if is_own else draft._replace(question=f"Event {seq} is not your own change. Undo it?")
+    if not is_own and sys.stdin.isatty() and not options.is_dry_run:
+        ask_confirmation(f"Event {seq} is not your own change. Undo it?", yes)
+    submit_correction(CorrectionDraft.from_plan(history, plan, retry_command), sender)
 
 
 def _draft_room_correction(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 from datetime import date
 from functools import partial
 from itertools import starmap
@@ -24,7 +23,6 @@ from ops.services.bookings.correction_effects import applied_effects
 from ops.services.bookings.effect_records import SectionEffect, effect_records
 from ops.services.days import DayRange
 from ops.services.json_types import Input, Receipt, to_api_receipt
-from ops.services.plans import Actor
 from ops.services.server_requests import ignored_start_date_warning
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
@@ -140,13 +138,9 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     attempt = Attempt(
         id=validate_name("id", parameters.id),
         reason=validate_name("reason", body.reason),
-        may_be_retry=not body.dry_run,
+        may_be_retry=bool(body.amendments) and not body.dry_run,  # only they become invalid by taking effect
     )
     plan = correct.plan_correction(api.history, call.person.actor, correction, attempt)
-    if plan.problem is not None:
-        # Only amendments can be invalid because of an earlier attempt. Raise any other problem before sending.
-        without_amendments = replace(correction, amendments=())
-        correct.plan_correction(api.history, Actor.with_key(plan.role), without_amendments, Attempt())
     command, digest = plan.command, request_digest(body)
     if len(command.changes) > PLACEMENT_CHANGES_MAX:
         raise invalid_field_error("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
@@ -203,7 +197,7 @@ def _parse_correction(api: ApiContext, body: Correction) -> correct.TermCorrecti
         move=body.move,
         reopens=validate_names("reopens", body.reopens),
         amendments=tuple(_parse_amendments(body)),
-        restore=any(amendment.restore for amendment in body.amendments),
+        restores=tuple(index for index, amendment in enumerate(body.amendments) if amendment.restore),
         allow_unplaced=body.allow_unplaced,
     )
 
@@ -216,20 +210,6 @@ def _parse_during_field(times_text: str | list[str] | None) -> Hours:
 
 def _parse_amendments(body: Correction) -> Iterator[commands.Amendment]:
     for index, amendment in enumerate(body.amendments):
-        field = f"amendments[{index}]"
-        command = commands.Amendment(
-            faculty_id=amendment.faculty_id,
-            transaction_id=normalize_nfc(amendment.transaction_id),
-            first=str(amendment.first) if amendment.first else None,
-            last=str(amendment.until) if amendment.until else None,
-            cancels=amendment.cancel,
-            **parse_booking_fields(amendment, f"{field}.").values,
-        )
-        has_other_changes = body.amendments[1:] or body.changes or body.closes or body.reopens
-        if amendment.restore and (body.on is None or command.values or command.cancels or has_other_changes):
-            raise invalid_field_error(f"{field}.restore", "restore needs on, and cannot be combined with other changes")
-        if not (command.values or command.cancels or amendment.restore):
-            raise invalid_field_error(
-                field, "give a value to change, such as seats, hours, dates or details, or cancel"
-            )
-        yield command
+        key = amendment.faculty_id, normalize_nfc(amendment.transaction_id)
+        fields = parse_booking_fields(amendment, f"amendments[{index}].")
+        yield correct.build_amendment(key, fields, amendment.first, amendment.until, cancels=amendment.cancel)

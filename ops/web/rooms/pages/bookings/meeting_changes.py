@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -12,8 +13,17 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from nodes.rooms.wire.schema import Res
-from ops.services.bookings.booking_editor import BookingEditor, SelectedMeetings
+from ops.services.bookings.attempts import Attempt
+from ops.services.bookings.booking_editor import SelectedMeetings
 from ops.services.bookings.correction_scope import InvalidCorrection
+from ops.services.bookings.meetings import (
+    MeetingChoice,
+    plan_cancellation,
+    plan_move,
+    plan_rescheduling,
+    plan_restoration,
+)
+from ops.services.plans import Actor, CommandPlan
 from ops.text.dates import meeting_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.translations import Translations
@@ -28,6 +38,7 @@ from ops.web.actions.unconfirmed_corrections import (
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
+from ops.web.sessions import signed_in_user
 from ops.web.views.date_fields import InvalidField, parse_date_in_term, parse_time_range
 from ops.web.views.links import MEETING_PATH, format_time_input, meeting_url, request_url
 from ops.web.views.localization import redirect_with_refusal
@@ -37,7 +48,6 @@ from ops.web.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
     SelectedMeeting,
-    booking_editor_for,
     require_booking_from_url,
     selected_meeting,
 )
@@ -51,7 +61,7 @@ from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import is_operator
-from projections.rooms.history.store import CONFIRMED
+from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.availability import Availability
 
 
@@ -91,13 +101,9 @@ def build_routes(
             selected, params = require_changeable_meeting(request), request.query_params
             if name != "mover" and not selected.booking.hours:
                 return RedirectResponse(selected.url, 303)
-            editor, includes_later = selected.editor, params.get(SCOPE_FIELD) == LATER
             try:
-                editor.require_version(params.get(VERSION_FIELD, ""))
-                meetings = editor.select_meeting(
-                    selected.day, selected.start, (), selected.room_id, includes_later=includes_later
-                )
-                return await step(request, selected, meetings)
+                selected.editor.require_version(params.get(VERSION_FIELD, ""))
+                return await step(request, selected, _meeting_choice(request, selected).select_in(selected.editor))
             except InvalidCorrection as error:
                 return _redirect_with_error(request, selected, error)
 
@@ -107,7 +113,7 @@ def build_routes(
         request: Request,
         selected: SelectedMeeting,
         kind: str,
-        edit: Callable[[BookingEditor], CorrectPlacements],
+        use_case: Callable[[RequestHistory, Actor, MeetingChoice, Attempt], CommandPlan[CorrectPlacements]],
         result_url: str = "",
     ) -> Response:
         """Redirect to the preview of an edit. Raises InvalidCorrection.
@@ -120,10 +126,11 @@ def build_routes(
             back_url = f"{request.url.path}?{QueryParams(typed)}"
         subject = " / ".join(selected.editor.section_names)
         origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
+        actor, meeting = signed_in_user(request).actor, _meeting_choice(request, selected)
 
         def plan() -> CorrectPlacements:
-            command = edit(booking_editor_for(request, follower, selected.booking))
-            return command._replace(reason=translate(f"preview.reasons.{kind}"))
+            attempt = Attempt(reason=translate(f"preview.reasons.{kind}"))
+            return use_case(follower.history, actor, meeting, attempt).command
 
         result = await previews.preview(origin, plan(), plan)
         return redirect_with_refusal(back_url, result, translate) if isinstance(result, Res) else result
@@ -133,19 +140,17 @@ def build_routes(
         del context["fields"][SCOPE_FIELD]  # this form asks for it
         return render_template(request, "rooms/cancel_meeting.html", **context)
 
-    async def preview_cancellation(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+    async def preview_cancellation(
+        request: Request, selected: SelectedMeeting, _meetings: SelectedMeetings
+    ) -> Response:
         if request.query_params.get(SCOPE_FIELD) == WHOLE_BOOKING:
             return RedirectResponse(f"{request_url(selected.booking.number)}/liberar", 303)
-        return await redirect_to_preview(
-            request, selected, CANCEL_MEETING, lambda editor: meetings.select_in(editor).cancel()
-        )
+        return await redirect_to_preview(request, selected, CANCEL_MEETING, plan_cancellation)
 
     async def preview_restoration(request: Request) -> Response:
         selected = require_changeable_meeting(request, restores=True)
         try:
-            return await redirect_to_preview(
-                request, selected, RESTORE_MEETING, lambda editor: editor.restore_meeting(selected.day, selected.start)
-            )
+            return await redirect_to_preview(request, selected, RESTORE_MEETING, plan_restoration)
         except InvalidCorrection as error:
             return _redirect_with_error(request, selected, error)
 
@@ -153,7 +158,7 @@ def build_routes(
         if destination := request.query_params.get("destino"):
             result_url = meeting_url(selected.booking.number, selected.day, selected.start, destination)
             return await redirect_to_preview(
-                request, selected, MOVE_MEETING, lambda editor: meetings.select_in(editor).move(destination), result_url
+                request, selected, MOVE_MEETING, partial(plan_move, destination=destination), result_url
             )
         times = meetings.times_in_same_room
         choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, times)
@@ -203,11 +208,7 @@ def build_routes(
                 if params.get("destino") not in free_ids:
                     return render_form({}, choices)
                 destination = params["destino"]
-
-        def reschedule(editor: BookingEditor) -> CorrectPlacements:
-            command = meetings.select_in(editor).reschedule(new_meeting, weekdays)
-            return editor.with_destination_room(command, destination) if destination else command
-
+        reschedule = partial(plan_rescheduling, new=new_meeting, weekdays=weekdays, destination=destination)
         first = next(iter(meetings.calendar.occurrences(added_times)), new_meeting)
         result_url = meeting_url(selected.booking.number, first.day, first.start)
         return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, reschedule, result_url)
@@ -219,6 +220,11 @@ def build_routes(
         build_step_route("horario", reschedule_meeting),
     )
     return [*steps, PageRoute(f"{MEETING_PATH}/restaurar", preview_restoration, Access.FACULTIES)]
+
+
+def _meeting_choice(request: Request, selected: SelectedMeeting) -> MeetingChoice:
+    includes_later = request.query_params.get(SCOPE_FIELD) == LATER
+    return MeetingChoice(selected.booking.number, selected.day, selected.start, selected.room_id, includes_later)
 
 
 def _error_sentence(error: InvalidCorrection, translate: Translations) -> str:

@@ -17,8 +17,8 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.config.time_zone import now, today
 from ops.services.bookings.attempts import Attempt
-from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.hold import plan_hold_answer
+from ops.services.bookings.meetings import MeetingChoice, plan_cancellation
 from ops.services.bookings.release import BookingRelease, plan_release
 from ops.services.server_requests import command_to_request
 from ops.web.actions.commands import CommandSender, parse_displayed_seq
@@ -115,14 +115,12 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
         )
         meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(booking)}
-        key = str(form.get("sesion", ""))
+        key, actor = str(form.get("sesion", "")), signed_in_user(request).actor
         if key == ALL_MEETINGS and meetings:
-            actor = signed_in_user(request).actor
             command = plan_release(lambda: history, actor, booking.key, BookingRelease(), attempt).command
         elif key in meetings:
             day, start, _ = meetings[key]
-            base = attempt.empty_correction(booking.term.name, principals.faculty(booking.faculty_id), history.seq)
-            command = BookingEditor(booking.to_state(), base).select_meeting(day, start).cancel()
+            command = plan_cancellation(history, actor, MeetingChoice(booking.number, day, start), attempt).command
             url = meeting_url(booking.number, day, start)
         else:
             return RedirectResponse(f"{url}?rechazo=NO_FUTURE_MEETING", 303)

@@ -22,9 +22,11 @@ from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.config.time_zone import current_moment, today
+from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.correction_effects import applied_effects, with_alternative_room
 from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.corrections import find_concurrent_changes, room_search
+from ops.services.bookings.undo import plan_undo
 from ops.services.server_requests import ignored_start_date_warning
 from ops.text.actors import actor_in_words
 from ops.text.corrections import (
@@ -72,7 +74,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, inverse_of, is_made_by, meetings_ended_since
+from projections.rooms.queries.undo import MeetingsEnded, UndoRefused, is_made_by, meetings_ended_since
 
 
 class AffectedSectionRow(NamedTuple):
@@ -192,7 +194,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
-        if (actor := principal_for_undo(person, follower.history, seq)) is None:
+        if principal_for_undo(person, follower.history, seq) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
         reason = translate("preview.reasons.undo", seq=str(seq))
@@ -209,7 +211,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             note = translate("preview.undo_keeps", days=meeting_days_in_words(kept, translate))
             origin = origin._replace(notes=(*origin.notes, note), whole_term_url=whole_term_url)
         try:
-            command = inverse_of(follower.history, seq, str(uuid4()), str(actor), reason, now)
+            command = plan_undo(follower.history, person.actor, seq, Attempt(reason=reason), now).command
         except MeetingsEnded:
             origin = origin._replace(whole_term_url=whole_term_url)
             return _render_refusal_page(request, origin, translate("preview.undo_ended"))
