@@ -41,7 +41,7 @@ def bench() -> None:
 @click.option("--sections", type=FILE, help=f"The sections of the term (default: {SECTIONS} generated ones).")
 @click.option("--rounds", default=15, show_default=True)
 def everyday(against: Path | None, rooms: Path | None, sections: Path | None, rounds: int) -> None:
-    """Time one request, `allocations` and `today`. Each checkout imports the term into a cluster of its own.
+    """Time one request, its change, `allocations` and `today`. Each checkout imports the term into its own cluster.
 
     Timing starts once the clusters have had time to write their snapshots.
     """
@@ -59,7 +59,8 @@ def everyday(against: Path | None, rooms: Path | None, sections: Path | None, ro
         for number, checkout in enumerate(alternating(against, rounds + 1)):
             request = ("request", "--faculty", "1", "Choir", "1", "0", "--seats", "10", "--group", str(number))
             hour = 13 + number % 10
-            for command in ((*request, "--when", f"Su {hour}-{hour + 1}"), ("allocations",), ("today",)):
+            booking = (*request, "--when", f"Su {hour}-{hour + 1}", "--transaction-id", f"choir-{number}")
+            for command in (booking, ("change", f"choir-{number}", "--seats", "9"), ("allocations",), ("today",)):
                 elapsed_s, processor_s = _time_command(checkout, *command, "--dir", directories[checkout])
                 elapsed[command[0]][checkout.name].append(elapsed_s)
                 processor[command[0]][checkout.name].append(processor_s)

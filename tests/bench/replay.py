@@ -7,7 +7,7 @@ import os
 import subprocess
 import time
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from hashlib import file_digest
 from mmap import PAGESIZE
@@ -34,6 +34,7 @@ VARIANTS: Final = {
     "quick": (*REPLAY, *ONE_ROOM, "--quick"),
     "json": (*REPLAY, "-o", "json"),
     "table": REPLAY,
+    "past": ("-m", "aulario", "allocations", "--at", "120000", "-o", "json"),
     "verify": ("-m", "aulario", "log", "verify", "-o", "json"),
     "export": ("-m", "aulario", "log", "export", "-o", "json"),
     "events": ("-c", COUNT_EVENTS),
@@ -66,7 +67,7 @@ class Measurement(NamedTuple):
     type=click.Choice(list(VARIANTS)),
     multiple=True,
     default=list(VARIANTS),
-    help="Replay one room, the same with --quick, or everything; or verify, export or iterate. Default: all.",
+    help="Replay one room, the same with --quick, or everything; list the past, verify, export or iterate.",
 )
 @click.option("--rounds", default=1, show_default=True)
 def bench(against: Path | None, sections: int, log: Path | None, variants: Sequence[str], rounds: int) -> None:
@@ -75,10 +76,10 @@ def bench(against: Path | None, sections: int, log: Path | None, variants: Seque
         if log is None:
             log = _create(Path(root), sections, years=10) / "server-b"
             _write_snapshots(load_next_start_config(log.parent))
-        _compare(log, against, variants, rounds)
+        compare_readers(log, against, {name: VARIANTS[name] for name in variants}, rounds)
 
 
-def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: int) -> None:
+def compare_readers(log: Path, against: Path | None, variants: Mapping[str, Sequence[str]], rounds: int) -> None:
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
     for checkout in alternating(against, 1):
         checkout.aulario("replay", "--help")  # compiles the modules
@@ -86,7 +87,7 @@ def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: i
         measurements, output_digests = defaultdict[str, list[Measurement]](list), set()
         for checkout in alternating(against, rounds):
             allowed_codes = (0, 1) if variant == "verify" else (0,)  # 1: no server has signed a generated log
-            measurement, output_digest = measure_command(checkout, (*VARIANTS[variant], log), allowed_codes)
+            measurement, output_digest = measure_command(checkout, (*variants[variant], log), allowed_codes)
             measurements[checkout.name].append(measurement)
             output_digests.add(output_digest)
         medians = {name: Measurement(*map(median, zip(*runs, strict=True))) for name, runs in measurements.items()}
