@@ -356,14 +356,14 @@ class _DirectLoadClient:
     def _start_transactions(self, now: ClockReading) -> None:
         while len(self._transactions) < self._in_flight_max:
             reserve = Reserve(
-                str(uuid4()),
-                self._faculty_id,
-                "Load",
-                1,
-                "Load",
-                self._load.terms.next_name(),
-                CLASSROOMS,
-                LABS,
+                transaction_id=str(uuid4()),
+                faculty_id=self._faculty_id,
+                faculty="Load",
+                program_id=1,
+                program="Load",
+                term=self._load.terms.next_name(),
+                classrooms=CLASSROOMS,
+                labs=LABS,
                 accept=self._one_round_trip and self._load.rng.random() < ACCEPT_SHARE,
             )
             self._transactions[reserve.transaction_id] = _LoadTransaction(reserve, now.boot_us)

@@ -60,7 +60,16 @@ def decide_reinstatement(state: WriteModel, quotas: Quotas, command: Reinstate) 
     if (taken_reason := _taken_room_reason(state, term, key, outcome, skipped)) is not None:
         return ReadResult(invalid_result(transaction_id, commands.NOT_FREE, taken_reason))
     # It counts as a request. Otherwise a faculty could fill the log by releasing and reinstating one booking.
-    request = Reserve(transaction_id, faculty_id, "", outcome.program_id, "", term.name, 0, 0)
+    request = Reserve(
+        transaction_id=transaction_id,
+        faculty_id=faculty_id,
+        faculty="",
+        program_id=outcome.program_id,
+        program="",
+        term=term.name,
+        classrooms=0,
+        labs=0,
+    )
     if (
         refusal := find_exceeded_quota(state, quotas, term.catalog.catalog_id, request, term, is_known=True)
     ) is not None:

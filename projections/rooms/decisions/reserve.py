@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime
 from functools import lru_cache
+from typing import Final
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
@@ -56,6 +57,8 @@ from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
+
+_REQUIREMENT_FIELDS: Final = ("seats", "needs", "wishes", "hours", "group", "weeks", "also", "extra")
 
 
 @dataclass(slots=True, frozen=True)
@@ -227,12 +230,14 @@ def _with_resolved_dates(command: Reserve, requirements: Requirements, calendar:
     return command if resolved is requirements else command._replace(fit=None if resolved == ANY else resolved)
 
 
+def _denied_event(command: Reserve, term: Term, policy_number: int, code: str) -> events.Denied:
+    request = command.faculty_id, command.program_id, term.number, command.classrooms, command.labs, command.partial
+    return events.Denied(*request, policy_number, code, *events.requirement_fields(command.fit))
+
+
 def _unsatisfiable_events(state: WriteModel, command: Reserve, term: Term, request_id: str | bytes) -> list[Event]:
     actor = faculty_actor(command.faculty_id)
-    request = command.faculty_id, command.program_id, term.number, command.classrooms, command.labs, command.partial
-    denied_event = events.Denied(
-        *request, BY_FIT.number, commands.NO_SUCH_ROOM, *events.requirement_fields(command.fit)
-    )
+    denied_event = _denied_event(command, term, BY_FIT.number, commands.NO_SUCH_ROOM)
     return [*_registration_events(state, command, actor, request_id), event_of(denied_event, actor, request_id)]
 
 
@@ -371,17 +376,25 @@ def _propose_or_deny(
     if command.planned_only and command.planned is not None and selection is None:
         reason = truncate_reason(f"room {command.planned} is not free or does not suit the request")
         return ReadResult(invalid_result(command.transaction_id, commands.NOT_FREE, reason))
-    request_fields = faculty_id, command.program_id, term.number, classrooms, labs, command.partial, policy_number
     reply: Proposal | Result
     if selection is None:
-        denied_event = events.Denied(
-            *request_fields, commands.NOT_ENOUGH_ROOMS, *events.requirement_fields(requirements)
-        )
+        denied_event = _denied_event(command, term, policy_number, commands.NOT_ENOUGH_ROOMS)
         new_events.append(event_of(denied_event, actor, request_id))
         reply = denied_result(command.transaction_id, catalog, faculty_id, labs, requirements or ANY)
     else:
-        reserved_event = events.Reserved._make(
-            (*request_fields, hold_ms, *selection, *events.requirement_fields(requirements))
+        reserved_event = events.Reserved(
+            faculty_id=faculty_id,
+            program_id=command.program_id,
+            term=term.number,
+            asked_classrooms=classrooms,
+            asked_labs=labs,
+            partial=command.partial,
+            policy=policy_number,
+            hold_ms=hold_ms,
+            classrooms=selection.classrooms,
+            labs=selection.labs,
+            mobile=selection.mobile,
+            **dict(zip(_REQUIREMENT_FIELDS, events.requirement_fields(requirements), strict=False)),
         )
         new_events.append(event_of(reserved_event, actor, request_id))
         names = catalog.names
