@@ -259,7 +259,7 @@ def encode_batch(epoch: int, first_seq: int, prev_hash: bytes, ts_us: int, entri
     """Build a batch from a complete list of entries. Its `data` is the bytes that are stored, hashed and sent."""
     builder = BatchBuilder(epoch, first_seq, prev_hash, ts_us)
     for entry in entries:
-        builder.add(entry.application, entry[2:])
+        builder.add(entry.application, (entry.type, entry.version, entry.actor, entry.request_id, entry.body))
     return builder.seal()
 
 

@@ -133,9 +133,10 @@ class MessageDatabase:
             self.messages += 1
             return OK
         [existing_row] = self._connection.execute(
-            'SELECT text, sent_us FROM message WHERE "group" = ? AND number = ? AND author = ?', record[:3]
+            'SELECT text, sent_us FROM message WHERE "group" = ? AND number = ? AND author = ?',
+            (record.group, record.number, record.author),
         )
-        return OK if existing_row == record[3:] else CONFLICT
+        return OK if existing_row == (record.text, record.sent_us) else CONFLICT
 
     def read_group_page(self, group: str, after: int) -> MessagePage:
         """Return a page of a group's messages with numbers greater than `after`."""

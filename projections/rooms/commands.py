@@ -7,6 +7,7 @@ A command's `attribution` is logged with its events (`events.with_attribution`).
 # No postponed annotations here: NamedTuple would compile each one whenever a command starts.
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
+from operator import attrgetter
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from projections.rooms.domain.attribution import Attribution
@@ -125,7 +126,7 @@ class Reserve(NamedTuple):
 
     def is_same_request(self, other: "Reserve | None") -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
-        if other is None or self[:_FIT_INDEX] != other[:_FIT_INDEX]:
+        if other is None or not self.differs_only_in_requirements(other):
             return False
         return self.fit == other.fit or _requirements_identity_as_sent(
             self.fit or ANY
@@ -133,7 +134,7 @@ class Reserve(NamedTuple):
 
     def differs_only_in_requirements(self, other: "Reserve") -> bool:
         """Return whether `other` asks for the same numbers of rooms, for the same program and term."""
-        return self[:_FIT_INDEX] == other[:_FIT_INDEX]
+        return _identifying_fields(self) == _identifying_fields(other)
 
 
 def _requirements_identity_as_sent(requirements: Requirements) -> tuple[Any, ...]:
@@ -141,7 +142,9 @@ def _requirements_identity_as_sent(requirements: Requirements) -> tuple[Any, ...
     return (requirements._replace(hours=(), weeks=0) if requirements.dates else requirements).identity
 
 
-_FIT_INDEX: Final = Reserve._fields.index("fit")
+_identifying_fields: Final = attrgetter(
+    "transaction_id", "faculty_id", "faculty", "program_id", "program", "term", "classrooms", "labs", "partial"
+)
 
 
 @added_fields("attribution", later=[("reason",)])
@@ -273,7 +276,8 @@ class PlacementChange(NamedTuple):
 
     def as_simple_change(self) -> "Change | PlacementChange":
         """Return the equivalent `Change` if there is one."""
-        return self if self.hours or self.weeks or not self.room else Change(*self[:4])
+        is_simple = self.room and not self.hours and not self.weeks
+        return Change(self.faculty_id, self.transaction_id, self.room, self.to) if is_simple else self
 
 
 @added_fields(

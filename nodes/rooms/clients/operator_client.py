@@ -86,10 +86,13 @@ def correction_request(command: CorrectPlacements) -> CorrectRequest | Placement
     The command's actor is not sent. It matters because a faculty can only release rooms with CAM.
     """
     request = PlacementsRequest(**{name: getattr(command, name) for name in PlacementsRequest._fields})
-    changes = tuple(Change(*change[:4]) for change in command.changes)
+    changes = tuple(
+        Change(faculty_id, transaction_id, room, to) for faculty_id, transaction_id, room, to, *_ in command.changes
+    )
     is_allowed = is_operator(command.actor) or all(change.to == "" for change in changes)
     if command.is_simple_correction and is_allowed and len(changes) <= CHANGES_MAX:
-        return CorrectRequest(*request[:5], changes, command.attribution, command.read_seq)
+        fields = {name: getattr(command, name) for name in CorrectRequest._fields}
+        return CorrectRequest(**fields)._replace(changes=changes)
     return request
 
 

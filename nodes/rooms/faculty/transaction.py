@@ -72,4 +72,5 @@ def belongs_to_other_request(receipt: Receipt | None, transaction: Transaction) 
     if receipt is None or transaction.stored_result is None:
         return False
     reserve, stored_receipt = transaction.stored_result
-    return receipt[:3] == stored_receipt[:3] and not reserve.is_same_request(transaction.reserve)
+    is_same_event = receipt._replace(copies=stored_receipt.copies) == stored_receipt
+    return is_same_event and not reserve.is_same_request(transaction.reserve)

@@ -93,7 +93,8 @@ def to_tagged_tuple(message: Any) -> tuple[Any, ...]:
     """Convert a message to a tuple of its type tag and fields."""
     tag = type(message).__name__
     if type(message) is Res and isinstance(reason := message.reason, DetailedReason):
-        return (tag, *message[:3], (str(reason), reason.code, reason.values), *message[4:])
+        plain_reason: Any = str(reason), reason.code, reason.values
+        return (tag, *message._replace(reason=plain_reason))
     if type(message) is DirectoryRequest:
         change = message.change
         return (tag, message.transaction_id, (type(change).__name__, change), message.attribution)

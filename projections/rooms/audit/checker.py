@@ -623,14 +623,18 @@ class RoomsChecker:
         """Record a violation unless a result seen by a client matches the logged event's epoch, hash and content."""
         self.seq = seen.seq
         event = self._receipt_events.get(seen.seq)
-        match_key, claim = expected_log_facts(seen), describe_observation(seen)
-        if event is None or event.match_key[:2] != match_key[:2]:
+        expected, claim = expected_log_facts(seen), describe_observation(seen)
+        if (
+            event is None
+            or event.match_key.event_type != expected.event_type
+            or event.match_key.whose != expected.whose
+        ):
             self._report_violation("receipt", f"{claim}, but the log has no such event there")
         elif event.hash != seen.hash:
             self._report_violation("receipt", f"{claim}, but the log has another hash")
         elif seen.epoch not in (None, event.epoch):
             self._report_violation("receipt", f"{claim}, but the log has another epoch")
-        elif with_current_names(event.match_key.what, event.names) != with_current_names(match_key.what, event.names):
+        elif with_current_names(event.match_key.what, event.names) != with_current_names(expected.what, event.names):
             self._report_violation(
                 "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"
             )

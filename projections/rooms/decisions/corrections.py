@@ -70,7 +70,7 @@ def decide_correction(
     changes can differ legitimately: a client that missed the reply computes them again, from rooms that have already
     been corrected.
     """
-    transaction_id, name, actor, reason = command[:4]
+    transaction_id, name, actor, reason = command.transaction_id, command.term, command.actor, command.reason
     if not is_name(transaction_id):
         return ReadResult(bad_name_result(transaction_id, "transaction_id", transaction_id))
     if not is_name(reason) and (reason or not actor.startswith("faculty:")):
@@ -215,7 +215,8 @@ class _CorrectionAttempt:
             [position_of(catalog, room) for room in rooms] for rooms in (command.closes, command.reopens)
         )
         room_closures = [
-            events.ClosedFor(position_of(catalog, closure.room), *closure[1:]) for closure in command.closures
+            events.ClosedFor(position_of(catalog, closure.room), closure.closes, closure.hours, closure.weeks)
+            for closure in command.closures
         ]
         if not all(Period(closure.hours, closure.weeks).is_valid for closure in room_closures):
             raise CorrectionRefused(commands.BAD_FIELD, "each closure (cierres) needs valid hours, weeks or both")
@@ -238,7 +239,7 @@ class _CorrectionAttempt:
         room_closures = [
             closure
             for closure in room_closures
-            if has_effect(closure.room, closure.closes, Times.during([closure[2:]]))
+            if has_effect(closure.room, closure.closes, Times.during([(closure.hours, closure.weeks)]))
         ]
         return events.Corrected(
             number=self._term.number,
@@ -446,7 +447,8 @@ class _CorrectionAttempt:
             return
         room, wanted_times = self._catalog.ids[position], free_rooms.effective_times(times, hours)
         for allocation, other, placed_times in self._state.occupants(self._term, blocked_rooms):
-            if not self._catalog.bits[other] & blocked_rooms or allocation[:2] in self.displaced_requests:
+            is_displaced = (allocation.faculty_id, allocation.request_id) in self.displaced_requests
+            if not self._catalog.bits[other] & blocked_rooms or is_displaced:
                 continue
             staying_times, own_hours = placed_times, allocation.hours
             if (

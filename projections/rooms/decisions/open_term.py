@@ -29,7 +29,6 @@ from projections.rooms.decisions.scratch_occupancy import describe_occupant
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import find_renamed_rooms, guess_renamed_rooms
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.event_encoding import event_of
 from projections.rooms.events import SAMPLES_REPLACED as SAMPLES_REPLACED
 from projections.rooms.state.term import Term
@@ -47,7 +46,7 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
     - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released, unless
       the command keeps allocations.
     """
-    transaction_id, name, rooms, actor = all_fields(command)[:4]
+    transaction_id, name, rooms, actor = command.transaction_id, command.term, command.rooms, command.actor
     for field, value in (("transaction_id", transaction_id), ("semester", name)):
         # The name of an open term is already in the log, so it is not checked again.
         if not is_name(value) and not (field == "semester" and name in state.terms):
@@ -82,7 +81,7 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
 def _replace_room_list(
     state: WriteModel, settings: DecisionSettings, command: OpenTerm, term: Term, new_list: Catalog
 ) -> Decision:
-    transaction_id, name, _, actor, renames, keeps_allocations = all_fields(command)[:6]
+    transaction_id, name, actor, renames = command.transaction_id, command.term, command.actor, command.renamed
     request_id, reply = request_id_of(transaction_id), TermChangeResult(transaction_id, name)
     # Requests and closures refer to rooms by position, so only a term without them can take the list as it is.
     names = {} if term.is_unused else find_renamed_rooms(term.catalog, new_list, renames)
@@ -95,7 +94,7 @@ def _replace_room_list(
     if catalog.catalog_id == term.catalog.catalog_id:
         return ReadResult(reply)
     release_events = []
-    if term.catalog.is_sample and not keeps_allocations:
+    if term.catalog.is_sample and not command.keeps_allocations:
         affected_allocations = list(_affected_allocations(state, term, catalog))
         release_events = [
             event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
@@ -126,7 +125,7 @@ def _renamed_rules_events(state: WriteModel, command: OpenTerm, term: Term, new_
     """Return the event that updates the term's rules, if they name a room or building that the new list renames."""
     if term.rules is None:
         return []
-    transaction_id, _, _, actor, renames = all_fields(command)[:5]
+    transaction_id, actor, renames = command.transaction_id, command.actor, command.renamed
     rules = term.rules.with_room_list(term.catalog, new_list, find_renamed_rooms(term.catalog, new_list, renames))
     # This event ends a transaction too, so it needs an unused id of its own.
     request_id = request_id_of(str(uuid5(NAMESPACE_OID, transaction_id)))

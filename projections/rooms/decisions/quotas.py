@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.commands import BUSY, LIMIT_REACHED, Reserve
 from projections.rooms.domain.limits import CATALOGS_MAX, Quotas
-from projections.rooms.events import Corrected, is_operator
+from projections.rooms.events import Corrected, PlacementMoved, is_operator
 from projections.rooms.state.quota_usage import UsageCounters
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -128,7 +128,8 @@ def find_exceeded_correction_quota(
     """
     if is_operator(actor) or 2 * len(state.sessions) < bounds.transactions_max:
         return None
-    is_release = all(change.to is None and not any(change[4:]) for change in corrected.changes)
+    moves = (PlacementMoved(*change) for change in corrected.changes)
+    is_release = all(move.to is None and not (move.hours or move.weeks or move.as_lab) for move in moves)
     return None if is_release and corrected.at is None and not corrected.amendments else _CORRECTIONS
 
 

@@ -45,7 +45,7 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
     """Decide new dates for a term, and open it if necessary. A retry gets the first reply (requirement A10)."""
     if (answer := answer_before_term_change(state, settings, command)) is not None:
         return answer
-    transaction_id, name, actor = command[:3]
+    transaction_id, name, actor = command.transaction_id, command.term, command.actor
     term, request_id = state.terms.get(name), request_id_of(transaction_id)
     try:
         calendar = changed_calendar(settings.calendar_of(name) if term is None else term.calendar, command)
@@ -66,7 +66,7 @@ def answer_before_term_change(
     state: WriteModel, settings: DecisionSettings, command: SetTermDates | SetTermRules
 ) -> Decision | None:
     """Answer a retry, or refuse a command whose term is not open and cannot be opened. Otherwise return None."""
-    transaction_id, name, actor = command[:3]
+    transaction_id, name, actor = command.transaction_id, command.term, command.actor
     if not is_name(transaction_id):
         return ReadResult(bad_name_result(transaction_id, "transaction_id", transaction_id))
     if name not in state.terms and not is_name(name):

@@ -90,7 +90,7 @@ class CatalogRows(NamedTuple):
         """Return the fields as a tuple, omitting empty trailing fields that older versions do not have."""
         if self.kept:
             return tuple(self)
-        return self[:-1] if self.words else (self.rooms,)
+        return (self.rooms, self.words, self.missing) if self.words else (self.rooms,)
 
 
 PLAIN_FIELDS: Final = 4
@@ -99,7 +99,7 @@ PLAIN_FIELDS: Final = 4
 
 def serialize_rooms_v1(rooms: Iterable[Room]) -> CatalogRows:
     """Serialize rooms in the version 1 format, which omits labels, joined rooms and faculty restrictions."""
-    return CatalogRows(tuple(room[:PLAIN_FIELDS] for room in rooms))
+    return CatalogRows(tuple((room.id, room.kind, room.building, room.seats) for room in rooms))
 
 
 def serialize_rooms(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:

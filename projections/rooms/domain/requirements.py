@@ -160,7 +160,8 @@ class Requirements(NamedTuple):
         A retry may be sent on a later day or by another release, so `since`, `skips_breaks`, `details`, `origin` and
         the instructors are left out.
         """
-        return (*all_fields(self)[:FLAT_FIELDS], self.first, self.last, self.dates)
+        flat_fields = self.seats, self.needs, self.wishes, self.hours, self.group, self.weeks, self.also
+        return (*flat_fields, self.first, self.last, self.dates)
 
     @property
     def times(self) -> Hours:

@@ -419,7 +419,8 @@ class RequestColumns:
 
     def program_of(self, row: int) -> str:
         """Return the registered name of the program that made a request."""
-        return self.programs[self.requester_of(row)[:2]]
+        requester = self.requester_of(row)
+        return self.programs[requester.faculty_id, requester.program_id]
 
     def transaction_id(self, row: int) -> str:
         """Return a request's transaction id as the client spelled it."""

@@ -81,7 +81,7 @@ class EventExporter:
         """Skip the next batch, recording only the names that later events need. Raises UnknownEvent."""
         self._advance_seq(batch)
         for entry in batch.entries:
-            if entry[2:4] not in _SKIPPABLE_EVENTS:
+            if (entry.type, entry.version) not in _SKIPPABLE_EVENTS:
                 self._event_body(entry, batch.ts_us)
 
     def _advance_seq(self, batch: Batch) -> None:
@@ -120,7 +120,7 @@ class EventExporter:
                     self._request_fields(record, request_id) | self._requirement_fields(record) | {"code": record.code}
                 )
             case events.CatalogAdopted():
-                catalog = Catalog.from_rows(CatalogRows(*record[1:]))
+                catalog = Catalog.from_rows(CatalogRows(record.rooms, record.words, record.missing, record.kept))
                 self._catalogs[record.catalog_id] = catalog
                 return {"catalog_id": record.catalog_id, "rooms": _room_bodies(catalog)}
             case events.TermOpened():
@@ -144,11 +144,11 @@ class EventExporter:
             case events.TermDated():
                 breaks = [{"first": first, "last": last, "name": name} for first, last, name in record.pauses]
                 term = self._name_and_catalog_by_term[record.number][0]
-                self.calendars[term] = TermCalendar.from_plain(*record[1:])
+                self.calendars[term] = TermCalendar.from_plain(record.first, record.last, record.pauses)
                 return {"term": term, "first": record.first, "last": record.last, "pauses": breaks}
             case events.TermRulesSet():
                 term = self._name_and_catalog_by_term[record.number][0]
-                rules = TermRules(*record[1:])
+                rules = TermRules(**{field: getattr(record, field) for field in TermRules._fields})
                 # An event of version 1 has only the first fields.
                 return {"term": term, **dict(list(rules.to_json_fields().items())[: len(rules)])}
             case events.Corrected():

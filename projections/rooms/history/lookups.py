@@ -56,7 +56,9 @@ class HistoryLookups(RoomOccupants):
         # A section's name begins with its program's.
         prefixes = {name[:end] for name in folded_names for end in range(1, len(name) + 1)}
         programs = {key for key, name in self.programs.items() if fold_for_search(name) in prefixes}
-        askers = {index for index, asker in enumerate(self.askers.values) if asker[:2] in programs}
+        askers = {
+            index for index, asker in enumerate(self.askers.values) if (asker.faculty_id, asker.program_id) in programs
+        }
         cross_listed = self.wishes.cross_listed_names(term)
         wishes = {index for index, also in cross_listed if not folded_names.isdisjoint(map(fold_for_search, also))}
         first = self.row_count_until(after)

@@ -213,7 +213,8 @@ class TermRoomHistory:
             tuple((position, marks.tobytes()) for position, marks in self.given.items()),
             tuple((position, tuple(reassignments)) for position, reassignments in self.moved.items()),
             tuple(
-                (*change[:2], change.times.spans, change.scope.spans, change.closes) for change in self.closure_changes
+                (change.seq, change.room, change.times.spans, change.scope.spans, change.closes)
+                for change in self.closure_changes
             ),
             tuple((seq, calendar.to_plain()) for seq, calendar in self._calendars),
         )

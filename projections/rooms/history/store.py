@@ -124,7 +124,8 @@ class RequestHistory(HistoryLookups):
             return self._add_event_summary(entry, self._apply_directory_event(record))
         match record:
             case events.CatalogAdopted():
-                self._catalogs[record.catalog_id] = Catalog.from_rows(CatalogRows(*record[1:]))
+                rows = CatalogRows(record.rooms, record.words, record.missing, record.kept)
+                self._catalogs[record.catalog_id] = Catalog.from_rows(rows)
                 return self._add_event_summary(entry, {"catalog_id": record.catalog_id})
             case events.TermOpened():
                 self._term_names[record.number] = record.term
@@ -136,11 +137,12 @@ class RequestHistory(HistoryLookups):
                 return self._add_event_summary(entry, {"term": term.name})
             case events.TermDated():
                 term = self.terms[self._term_names[record.number]]
-                term.set_calendar(self.seq, TermCalendar.from_plain(*record[1:]))
+                term.set_calendar(self.seq, TermCalendar.from_plain(record.first, record.last, record.pauses))
                 dates = {"first": record.first, "last": record.last, "pauses": record.pauses}
                 return self._add_event_summary(entry, {"term": term.name, **dates})
             case events.TermRulesSet():
-                name, rules = self._term_names[record.number], TermRules(*record[1:])
+                name = self._term_names[record.number]
+                rules = TermRules(**{field: getattr(record, field) for field in TermRules._fields})
                 self.rule_records.rules.setdefault(name, []).append((self.seq, rules))
                 return self._add_event_summary(entry, {"term": name, **dict(zip(rules._fields, rules, strict=False))})
             case events.Corrected():

@@ -104,7 +104,7 @@ class CorrectionPreview(NamedTuple):
 
 def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacements) -> CorrectionPreview:
     """Like `preview_change`, but list only changes of room. Kept for backward compatibility."""
-    answer, effects = preview_change(machine, command)[:2]
+    preview = preview_change(machine, command)
     sections = [
         PreviewedSection(
             *effect.key,
@@ -114,7 +114,7 @@ def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacemen
             unplaced=effect.unplaced,
             over_capacity=effect.over_capacity,
         )
-        for effect in effects
+        for effect in preview.effects
         if not effect.is_empty
     ]
-    return CorrectionPreview(answer, sections)
+    return CorrectionPreview(preview.answer, sections)

@@ -141,7 +141,7 @@ class DryRun:
             correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
         decision = self._decide(correction)
         self._apply_decision(decision)
-        self.moved.update(change[:2] for change in changes)
+        self.moved.update((change.faculty_id, change.transaction_id) for change in changes)
         return decision.answer if isinstance(decision.answer, Result) else None
 
     def apply(self, term: str, correction: CorrectPlacements) -> Result | None:

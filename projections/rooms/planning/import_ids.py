@@ -7,7 +7,7 @@ from collections import Counter
 from typing import Final, TypeAlias
 from uuid import NAMESPACE_OID, UUID, uuid5
 
-from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
+from projections.rooms.domain.requirements import Requirements
 
 _NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")
 _encode: Final = json.JSONEncoder(ensure_ascii=False).encode
@@ -24,12 +24,15 @@ class TransactionIds:
         self._occurrences: Counter[str] = Counter()
 
     def id_of(self, parsed_row: RowContent) -> str:
+        faculty_id, program, classrooms, labs, fit = parsed_row
         # Dates and later fields are left out, and so is the section of a row without meeting times.
         requirements: tuple[object, ...] | None = None
-        if (fit := parsed_row[-1]) is not None and any(fit[:FLAT_FIELDS]):
-            length = 7 if fit.also else 6
-            requirements = fit[: length if fit.hours else 3]
-        content = _encode([self._term, *parsed_row[:-1], requirements])
+        if fit is not None and any((fit.seats, fit.needs, fit.wishes, fit.hours, fit.group, fit.weeks, fit.also)):
+            requirements = fit.seats, fit.needs, fit.wishes
+            if fit.hours:
+                requirements += fit.hours, fit.group, fit.weeks
+                requirements += (fit.also,) if fit.also else ()
+        content = _encode([self._term, faculty_id, program, classrooms, labs, requirements])
         self._occurrences[content] += 1
         return str(uuid5(_NAMESPACE, f"{self._occurrences[content]} {content}"))
 

@@ -207,18 +207,15 @@ class ListComparison:
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
                 # The requests of an earlier preview have their rows' values in their origin.
-                origin = Origin.from_stored(requirements.origin) or Origin(
-                    *Origin.of(requirements)[:4],
-                    request.members,
-                    self._options.list_name,
-                    _shorten_row_id(request.row_id),
-                    (),
-                    has_classes and is_short_event(requirements),
-                    "",
-                    request.room if request.keeps_room else "",
+                origin = Origin.from_stored(requirements.origin) or Origin.of(requirements)._replace(
+                    members=request.members,
+                    list_name=self._options.list_name,
+                    row_id=_shorten_row_id(request.row_id),
+                    is_beside_classes=has_classes and is_short_event(requirements),
+                    room=request.room if request.keeps_room else "",
                     meanings=request.meanings,
                     sources=request.sources,
-                ).with_instructors(requirements)
+                )
                 yield ListRow(index, request, request.names, origin)
 
     def _compare_untimed_row(self, request: ImportedRequest) -> RowComparison:

@@ -304,10 +304,10 @@ class ImportPreview:
         ]
         is_moving = preview.options.move and not preview.is_term_over
         plan = planner(state, open_term, sections, move=is_moving, since=self._dry_run.since)
-        moves = [
-            PreviewMove(Change(*move[:4]), state.programs[move.faculty_id, move.program_id], move.fit)
-            for move in plan.moves
-        ]
+        moves = []
+        for move in plan.moves:
+            change = Change(move.faculty_id, move.transaction_id, move.room, move.to)
+            moves.append(PreviewMove(change, state.programs[move.faculty_id, move.program_id], move.fit))
         if moves:
             changes = tuple(move.change for move in moves)
             if (refusal := self._dry_run.correct(term, changes=changes)) is not None:

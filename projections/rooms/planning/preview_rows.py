@@ -99,7 +99,7 @@ class RowPreparer:
     def _row_for_booking(self, comparison: RowComparison, booking: TermBooking) -> PreviewRow:
         """Return a row that an existing request serves."""
         row, outcome = comparison.request, booking.outcome
-        original = ImportedRequest(row.line, *booking.request[1:])
+        original = booking.request._replace(line=row.line)
         if row.key != original.key:
             row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
         is_amended = comparison.amendment is not None or comparison.room_amendment is not None
@@ -126,7 +126,8 @@ class RowPreparer:
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
         requirements, current = row.fit or ANY, booking.outcome.fit
-        if requirements[1:3] == current[1:3] or not booking.is_active or requirements.also != current.also:
+        has_same_features = requirements.needs == current.needs and requirements.wishes == current.wishes
+        if has_same_features or not booking.is_active or requirements.also != current.also:
             return False
         room_mask = sum(1 << room for room in booking.outcome.positions)
         applied = (*current.wishes, row.room) if booking.origin.room else current.wishes

@@ -113,7 +113,8 @@ class RowMerger:
         states_accounts = bool(new.accounts) if request.stated is None else ACCOUNTS in request.stated
         if states_accounts and new.accounts != old.accounts:
             fields.append(ACCOUNTS)
-        if new[:4] == old[:4] and request.room_counts == room_counts:
+        is_unchanged = (new.times, new.seats, new.needs, new.details) == (old.times, old.seats, old.needs, old.details)
+        if is_unchanged and request.room_counts == room_counts:
             return fields
         if new.seats != old.seats and request.has_stated_field(SEATS):
             fields.append(SEATS)

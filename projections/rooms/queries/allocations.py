@@ -371,7 +371,11 @@ class AllocationHistory:
             if old_version.rooms is not NO_ROOMS and new_version.rooms is not NO_ROOMS:
                 day = first_affected_day(old_version, new_version, day)
             old_version, new_version = old_version.from_day(day), new_version.from_day(day)
-        moves = [later.step for earlier, later in steps if earlier[2:] != later[2:]]
+        moves = [
+            new.step
+            for old, new in steps
+            if (old.rooms, old.placements, old.fit) != (new.rooms, new.placements, new.fit)
+        ]
         step = moves[-1] if moves else new_version.step
         return AllocationChange(
             allocation=self._build_allocation(booking),

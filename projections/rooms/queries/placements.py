@@ -264,7 +264,8 @@ class PlacementQuery:
             meeting for meeting in _meetings_on(sections, _days_between(first, last)) if meeting.room in rooms
         )
         # A section may have several parts of a joined room.
-        return list({(*meeting[:3], meeting.section.request): meeting for meeting in room_meetings}.values())
+        unique_meetings = {(each.day, each.start, each.end, each.section.request): each for each in room_meetings}
+        return list(unique_meetings.values())
 
     def changes_to_vacate(self, rooms: Iterable[str], at: Sequence[Period] | None = None) -> list[PlacementChange]:
         """Return the changes that ask the server to move every section out of these rooms during `at`.

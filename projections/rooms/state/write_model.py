@@ -263,7 +263,8 @@ class WriteModel:
         omits.
         """
         stored_commands = map(outcomes.unpack_admin_outcome, self.sessions.values_in(term.number, ACT_KEY_PREFIX))
-        vacating = {change[:2] for command in stored_commands for change in command.changes if change[3] is None}
+        moves = (events.PlacementMoved(*change) for command in stored_commands for change in command.changes)
+        vacating = {(move.faculty_id, move.request_id) for move in moves if move.to is None}
         for transaction in sorted(vacating, key=lambda key: transaction_lookup_key(*key)):
             outcome = self.find_outcome(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
@@ -386,9 +387,10 @@ class WriteModel:
         self._store_admin_outcome(event, TermCommandOutcome(seq, number, listed_id))
 
     def _on_term_dated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        term = self._terms_by_number[body[0]]
+        number, first, last, pauses = body
+        term = self._terms_by_number[number]
         allocations = [RoomSet(mask, 0, 0, 0, hours) for mask, hours in self.hourly_rooms(term)]
-        term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
+        term.set_calendar(TermCalendar.from_plain(first, last, pauses), allocations)
         self.link_overlapping_terms(term)
         if self.directory.format_level >= POSITIONS_LEVEL:
             term.last_changes.dates_seq = seq
@@ -396,8 +398,9 @@ class WriteModel:
             self._store_admin_outcome(event, TermCommandOutcome(seq, term.number, None))
 
     def _on_term_rules_set(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        self.set_rules(self._terms_by_number[body[0]], TermRules(*body[1:]))
-        self._store_admin_outcome(event, TermCommandOutcome(seq, body[0], None))
+        number, *rules = body
+        self.set_rules(self._terms_by_number[number], TermRules(*rules))
+        self._store_admin_outcome(event, TermCommandOutcome(seq, number, None))
 
     def _on_corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         record = events.Corrected._make(body)
