@@ -104,7 +104,8 @@ class RequestBuilder:
         if (accounts := self.accounts.read(rows)) is not None:
             requirements, stated = requirements._replace(accounts=accounts), _with_accounts(stated)
         fit = None if requirements == ANY else requirements
-        request = ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
+        content = parsed_row.faculty_id, parsed_row.program, parsed_row.classrooms, parsed_row.labs
+        request = ImportedRequest(rows[0].line, transaction_id, *content, fit, row_id, stated)
         return self._with_meanings(request, rows) if any(any(row.meaning) for row in rows) else request
 
     def _with_meanings(self, request: ImportedRequest, rows: Sequence[Row]) -> ImportedRequest:

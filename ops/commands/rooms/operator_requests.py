@@ -186,9 +186,8 @@ def _reply_lines(
         yield f"DONE in {elapsed_ms} ms: term {printable_text(answer.term)} {outcome}"
         # The details list the changes by section, with their dates. Only a script needs the transaction ids as well.
         is_listed = has_details and (terminal_width() is not None or _is_more_than_plain_move(request))
-        for _, transaction_id, room, destination in (
-            () if is_listed else dict.fromkeys(change[:4] for change in answer.changes)
-        ):
+        moves = [(change.faculty_id, change.transaction_id, change.room, change.to) for change in answer.changes]
+        for _, transaction_id, room, destination in () if is_listed else dict.fromkeys(moves):
             effect = f"has {destination} instead of {room}" if destination else f"no longer has {room}"
             yield printable_text(f"transaction  {transaction_id} {effect}")
         if answer.receipt is not None:

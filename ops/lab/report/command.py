@@ -177,7 +177,8 @@ def count_rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[di
         for batch in committed_batches(log):
             for entry in batch.entries:
                 if entry.application == NAME:
-                    inventory.apply_event(Event(*entry[2:]), batch.first_seq + entry.offset, batch.ts_us)
+                    event = Event(entry.type, entry.version, entry.actor, entry.request_id, entry.body)
+                    inventory.apply_event(event, batch.first_seq + entry.offset, batch.ts_us)
     titles = {name: name for name in list(inventory.terms)[-TERMS_SHOWN:]} if names is None else names
     return [
         {"term": term.name, "name": name, "classrooms": term.classrooms()._asdict(), "labs": term.labs()._asdict()}

@@ -153,7 +153,8 @@ class ClientJournal:
         """
         self._check_seq_is_newer(command, transaction, seq)
         first_reply, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
-        _assert_expected_reply((proposal[:4], seq) == (first_reply[:4], first_seq), command, proposal, first_reply)
+        is_same = proposal.transaction_id == first_reply.transaction_id and _rooms(proposal) == _rooms(first_reply)
+        _assert_expected_reply(is_same and seq == first_seq, command, proposal, first_reply)
 
     def _check_result(self, command: Any, transaction: Transaction, result: Any, seq: int | None) -> None:
         """Check that retries of a transaction get the same result, and that the rooms granted are those proposed."""
@@ -169,7 +170,7 @@ class ClientJournal:
         _assert_expected_reply((result, seq) == first_reply, command, (result, seq), first_reply)
         if result.status == commands.ACCEPTED and transaction in self.proposals:
             proposal, _ = self.proposals[transaction]
-            _assert_expected_reply(result[4:7] == proposal[1:4], command, result, proposal)
+            _assert_expected_reply(_rooms(result) == _rooms(proposal), command, result, proposal)
 
     def _check_seq_is_newer(self, command: Any, transaction: Transaction, seq: int | None) -> None:
         """Check that the reply's sequence number is above all those acknowledged before the command was sent."""
@@ -182,7 +183,7 @@ class ClientJournal:
     def check_log(self, log: EventLog) -> None:
         """Check the log's room allocations (I9), the event that each reply refers to, and each hold's duration."""
         observations = [
-            ObservedAllocation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *result[4:7])
+            ObservedAllocation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *_rooms(result))
             for (faculty_id, transaction_id), (result, seq) in self.results.items()
             if result.status == commands.ACCEPTED and seq is not None
         ]
@@ -249,6 +250,10 @@ class ClientJournal:
 def _transaction_key(command: Reserve | Answer | Release) -> Transaction:
     assert command.faculty_id is not None
     return command.faculty_id, command.transaction_id
+
+
+def _rooms(reply: Proposal | Result) -> tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]:
+    return reply.classrooms, reply.labs, reply.mobile
 
 
 def _assert_expected_reply(condition: bool, command: Any, *replies: Any) -> None:

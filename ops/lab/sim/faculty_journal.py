@@ -149,11 +149,13 @@ class FacultyJournal(ClientJournal):
                 raise InvariantViolation("I5", f"{response} has a code that is invalid for its status")
             return
         seq = None if response.receipt is None else response.receipt.seq
-        result = Result(*response[:7])
+        rooms = response.classrooms, response.labs, response.mobile
+        result = Result(response.transaction_id, response.status, response.code, response.reason, *rooms)
         self.check(self._command_for_reply(transaction, result), result, seq)
         if response.receipt is not None:
             first_receipt = self.receipts.setdefault(response.receipt.seq, response.receipt)
-            if response.receipt[:3] != first_receipt[:3] or not 1 <= response.receipt.copies <= 2:
+            is_same_event = response.receipt._replace(copies=first_receipt.copies) == first_receipt
+            if not is_same_event or not 1 <= response.receipt.copies <= 2:
                 raise InvariantViolation(
                     "I5", f"{response} has an invalid receipt or one that differs from {first_receipt}"
                 )

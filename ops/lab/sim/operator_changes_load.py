@@ -138,11 +138,12 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _random_dated_correction(self) -> CorrectPlacements:
         """Return a random correction that applies from a day on or on one day. Some amend instead of moving."""
-        rng, correction = self.random, CorrectPlacements(*self._random_correction()[:7])
+        rng, correction = self.random, CorrectPlacements(**self._random_correction()._asdict())
         day = rng.choice(DAYS)
         first, last = rng.choice((("", ""), ("", ""), (day, ""), (day, day)))
         if correction.changes and rng.random() < 0.6:
-            amendment = Amendment(*correction.changes[0][:2], **rng.choice(AMENDMENTS))
+            change = correction.changes[0]
+            amendment = Amendment(change.faculty_id, change.transaction_id, **rng.choice(AMENDMENTS))
             correction = correction._replace(changes=(), closes=(), amendments=(amendment,))
         return correction._replace(since=TODAY, first=first, last=last, allow_unplaced=rng.random() < 0.5)
 

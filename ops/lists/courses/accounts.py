@@ -59,7 +59,7 @@ class AccountsReader:
         if len(rows) == 1 or not (self._columns and self._stores_assignments):
             return section
         has_same_hours = len({schedule.hours for schedule in schedules}) == 1
-        has_same_days = len({schedule[1:] for schedule in schedules}) == 1
+        has_same_days = len({(schedule.weeks, schedule.first, schedule.last) for schedule in schedules}) == 1
         parts = []
         for row, (hours, weeks, first, last) in zip(rows, schedules, strict=True):
             # What all rows share stays open, so that it may change without a change of instructors.

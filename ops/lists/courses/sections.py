@@ -140,8 +140,9 @@ def read_sections(
         elif parsed_row is None and times_text and table.is_blank(row, PROGRAM):
             row_parser.notes.add("nameless_meeting", rows=rows)  # often a further meeting of the section above
         elif parsed_row is not None:
-            requirements = Requirements(*(parsed_row.requirements or ANY)[:3], schedule[0], group, schedule[1])
-            parsed_row = ParsedRequestRow(*parsed_row[:-1], requirements)
+            fit = parsed_row.requirements or ANY
+            requirements = Requirements(fit.seats, fit.needs, fit.wishes, schedule[0], group, schedule[1])
+            parsed_row = parsed_row._replace(requirements=requirements)
             rooms = () if rooms_of is None else rooms_of(rows)
             sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN), rooms))
             # A section such as `1-2` that became a date would request a second room. It may also be a real name.
@@ -224,7 +225,7 @@ def _exclude_incomplete_sections(
         name = group or table.cell(row, CRN)
         return tuple(map(normalize_name, (row.sheet or "", table.cell(row, FACULTY), program, name)))
 
-    incomplete = {key for excluded_row in left_out if (key := section_of(*excluded_row[:3]))[-1]}
+    incomplete = {key for skipped in left_out if (key := section_of(skipped.row, skipped.program, skipped.group))[-1]}
     for section in sections:
         row, program, group = (
             section.first_row,
@@ -272,7 +273,8 @@ def _parse_schedule(
 def values_without_times(section: ImportedSection) -> tuple[object, ...]:
     """Return the values in which the rows of one section agree."""
     fit = section.parsed_row.requirements or ANY
-    return section.parsed_row[:-1], *fit[:3], fit.group, section.crn, section.rooms, section.kept_values
+    request = section.parsed_row._replace(requirements=None)
+    return request, fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms, section.kept_values
 
 
 def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:

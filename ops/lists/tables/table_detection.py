@@ -407,7 +407,8 @@ def _find_or_add_column(columns: list[Column], column: Column, used_indexes: Con
     """Return the index of the entry in `columns` that matches `column`, appending it if there is none."""
     for index, existing_column in enumerate(columns):
         is_same = existing_column.title == column.title if column.field in (LABELS, IGNORED) else True
-        if index not in used_indexes and is_same and existing_column[1:] == column[1:]:
+        has_same_role = existing_column.field == column.field and existing_column.label == column.label
+        if index not in used_indexes and is_same and has_same_role:
             return index
     columns.append(column)
     return len(columns) - 1

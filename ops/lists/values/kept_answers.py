@@ -131,7 +131,8 @@ def _record_to_save(
     columns = (options.columns or "") if answers.keeps_columns else kept.columns
     if header is None:
         columns = format_columns_option(result.columns) if answers.roles else columns
-        return record._replace(columns=columns, meanings=tuple(meaning[:3] for meaning in result.meanings))
+        meanings = tuple((answer.column, answer.value, answer.meaning) for answer in result.meanings)
+        return record._replace(columns=columns, meanings=meanings)
     roles = kept.roles | (header.roles_of(columns) if columns else {})
     roles |= {value_key(name): role for name, role in answers.roles}
     return header.fill_record(record, roles, kept.meanings, _lists_exams(table, options))

@@ -366,7 +366,7 @@ class SelectedMeetings(NamedTuple):
         else:
             dates = []
             for meeting in editor.meetings[editor.meetings.index(self.occurrence) :]:
-                has_same_time = meeting[1:] == self.occurrence[1:]
+                has_same_time = (meeting.start, meeting.end) == (self.occurrence.start, self.occurrence.end)
                 dates.append(dated_span_of(new._replace(day=meeting.day) if has_same_time else meeting))
             command = self._build_amendment(dates=tuple(sorted(dates)))
         if editor.booking._replace(requirements=editor.requirements_after(command)).meetings == editor.booking.meetings:
@@ -377,7 +377,8 @@ class SelectedMeetings(NamedTuple):
         if not weekdays:
             raise self.editor.error("no_weekday")
         old_hours = self.editor.booking.requirements.hours
-        spans = [span for span in meetings(old_hours) if _slots_to_minutes(*span) != self.occurrence[1:]]
+        old_time = self.occurrence.start, self.occurrence.end
+        spans = [span for span in meetings(old_hours) if _slots_to_minutes(*span) != old_time]
         for weekday in weekdays:
             midnight = weekday * SLOTS_A_DAY
             spans.append((midnight + new.start // SLOT_MINUTES, midnight + new.end // SLOT_MINUTES))

@@ -109,8 +109,11 @@ def _build_correction(
     for change in correction.changes:
         room, to = builder.canonical_room_name(change.room), change.to and builder.canonical_room_name(change.to)
         changes.append(change._replace(room=room, to=to).as_simple_change())
-    closing, named_rooms = builder.close(correction.closes, move=correction.move), {each[:3] for each in changes}
-    changes += [change for change in closing.changes if change[:3] not in named_rooms]
+    named_rooms = {(change.faculty_id, change.transaction_id, change.room) for change in changes}
+    closing = builder.close(correction.closes, move=correction.move)
+    changes += [
+        move for move in closing.changes if (move.faculty_id, move.transaction_id, move.room) not in named_rooms
+    ]
     if correction.returns:
         changes += moves_back_to_reopened_rooms(builder, correction.reopens)
     command = scope.apply_to_command(empty, builder.calendar, amends=bool(correction.amendments))._replace(

@@ -12,6 +12,7 @@ from ops.services.bookings.corrections import SectionKey
 from projections.rooms.commands import (
     RELEASED,
     Amendment,
+    Change,
     CorrectPlacements,
     PlacementChange,
     Release,
@@ -72,7 +73,7 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
             machine.evolve(event, seq, 0)
     term, alternatives = machine.inventory.terms[command.term], {}
     free_rooms, catalog = FreeRooms(term), term.catalog
-    for faculty_id, transaction_id in unplaced_by_section.keys() & {change[:2] for change in command.changes}:
+    for faculty_id, transaction_id in unplaced_by_section.keys() & {_key_of(change) for change in command.changes}:
         missing_times = unplaced_by_section[faculty_id, transaction_id]
         _, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
         free_mask = free_rooms.free_during(missing_times.times, missing_times.hours) & catalog.rooms_open_to(faculty_id)
@@ -103,12 +104,16 @@ def requests_rejected_by(history: RequestHistory, seq: int) -> list[RejectedRequ
     return requests[::-1]
 
 
+def _key_of(change: Change | PlacementChange | Amendment) -> SectionKey:
+    return change.faculty_id, change.transaction_id
+
+
 def _sections_always_reported(command: BookingCommand) -> set[SectionKey]:
     """Return the sections that a command amends or finds a room for. Users expect a result even if nothing changes."""
     if not isinstance(command, CorrectPlacements):
         return set()
-    searches = {change[:2] for change in command.changes if not change.room and change.to is None}
-    return searches | {amendment[:2] for amendment in command.amendments}
+    searches = {_key_of(change) for change in command.changes if not change.room and change.to is None}
+    return searches | {_key_of(amendment) for amendment in command.amendments}
 
 
 def require_previewed_outcome(command: CorrectPlacements, preview: DryRunResult) -> CorrectPlacements:
@@ -116,7 +121,7 @@ def require_previewed_outcome(command: CorrectPlacements, preview: DryRunResult)
     assert isinstance(preview.answer, TermChangeResult), "a refused correction has no results"
     if command.exact:
         return command
-    amended = {amendment[:2] for amendment in command.amendments}
+    amended = {_key_of(amendment) for amendment in command.amendments}
     amendments = tuple(
         build_exact_amendment(effect.key, effect.old_requirements, effect.requirements)
         for effect in preview.effects
@@ -138,8 +143,10 @@ def with_alternative_room(command: CorrectPlacements, effect: BookingEffect, roo
     """Give a room to a section at the times at which a previewed correction would leave it without one."""
     assert effect.unplaced is not None
     key, changes = effect.key, list(command.changes)
-    if any(change[:2] == key and change.to == "" for change in changes):
-        changes = [change._replace(to=room) if change[:2] == key and change.to == "" else change for change in changes]
+    if any(_key_of(change) == key and change.to == "" for change in changes):
+        changes = [
+            change._replace(to=room) if _key_of(change) == key and change.to == "" else change for change in changes
+        ]
     else:
         changes += [PlacementChange(*key, "", room, *period) for period in effect.unplaced.periods]
     return command._replace(changes=tuple(changes))

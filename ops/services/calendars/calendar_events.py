@@ -78,7 +78,7 @@ def build_dated_events(term: TermSections, section: CalendarSection) -> list[Cal
     calendar = term.calendar
     assert calendar is not None, "only a term with dates has meeting dates"
     # Nightly imports of enrollments add many versions that differ only in their stamp, and so change no event.
-    runs = groupby(section.versions, key=lambda version: version[:-1])
+    runs = groupby(section.versions, key=lambda version: version._replace(stamp=section.term_stamp))
     section = section._replace(versions=tuple(next(run) for _, run in runs))
 
     def events_of_version(version: SectionVersion) -> Iterator[CalendarEvent]:
@@ -225,7 +225,7 @@ def _current_and_cancelled_events(
         for uid, day, time, rooms, recurrence, *_ in events:
             event = CalendarEvent(uid, day, time, rooms, recurrence, summary=version.summary, stamp=change_stamp)
             old_event = previous.pop(uid, None)
-            is_unchanged = old_event is not None and old_event[:-1] == event[:-1]  # all but the stamp
+            is_unchanged = old_event is not None and old_event._replace(stamp=change_stamp) == event
             current[uid] = old_event if old_event and is_unchanged else event
             cancelled.pop(uid, None)
         for uid, event in previous.items():

@@ -287,8 +287,8 @@ class ImportReport:
         if any(field.startswith(DETAILS) for field in first.postponed):
             yield translate("imports.notes.no_details")
         for correction in first.corrections:
-            label, before, after = change_in_words(correction, calendar, translate)[1:4]
-            yield translate("imports.notes.corrected", label=label, kept=before, listed=after)
+            change = change_in_words(correction, calendar, translate)
+            yield translate("imports.notes.corrected", label=change.label, kept=change.before, listed=change.after)
         if first.hand_bookings:
             yield translate(
                 "imports.notes.by_hand", bookings=allocations_in_words(first.hand_bookings, calendar, translate)

@@ -59,8 +59,8 @@ class UndoPlan(NamedTuple):
 
     def all_changes(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
         """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
-        refused_keys = {change[:2] for change in refused}
-        undone = [change for step in self.steps for change in step.changes if change[:2] not in refused_keys]
+        refused_keys = {_key_of(change) for change in refused}
+        undone = [change for step in self.steps for change in step.changes if _key_of(change) not in refused_keys]
         return [*self.skipped_changes, *refused, *undone]
 
 
@@ -75,7 +75,11 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
         obstacles = _find_half_undone_replacements(plan)
         if not obstacles:
             return plan
-        changes = [change._replace(obstacle=obstacles.get(change[:2], change.obstacle)) for change in changes]
+        changes = [change._replace(obstacle=obstacles.get(_key_of(change), change.obstacle)) for change in changes]
+
+
+def _key_of(change: ImportChange) -> tuple[UndoAction, int]:
+    return change.action, change.request
 
 
 def _find_half_undone_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Obstacle | None]:
@@ -85,9 +89,9 @@ def _find_half_undone_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int
     obstacles: dict[tuple[UndoAction, int], Obstacle | None] = {}
     for change in (change for step in plan.steps for change in step.changes):
         if change.action == UndoAction.REINSTATE and change.request in replaced_for_good:
-            obstacles[change[:2]] = Obstacle.SUCCESSOR_STAYS
+            obstacles[_key_of(change)] = Obstacle.SUCCESSOR_STAYS
         for request in blocked.keys() & change.replaces:
-            obstacles[change[:2]] = Obstacle.PREDECESSOR_BLOCKED
+            obstacles[_key_of(change)] = Obstacle.PREDECESSOR_BLOCKED
             obstacles[UndoAction.REINSTATE, request] = blocked[request].obstacle
     return obstacles
 
@@ -140,15 +144,15 @@ class _UndoAttempt:
 
     def _try_reversing_swaps(self, refused: list[ImportChange]) -> list[ImportChange]:
         """Reverse together the corrections that need each other's rooms. Return the changes that remain refused."""
-        remaining = {change[:2]: change for change in refused}
+        remaining = {_key_of(change): change for change in refused}
         for change in refused:
-            if change[:2] not in remaining:
+            if _key_of(change) not in remaining:
                 continue
             group = _change_with_blockers(change, remaining.values())
             actors = {self._actors_by_faculty[member.faculty_id] for member in group}
             if group[1:] and len(actors) == 1 and not self._try_reversing_in_one_step(group, actors.pop()):
                 for member in group:
-                    del remaining[member[:2]]
+                    del remaining[_key_of(member)]
         return list(remaining.values())
 
     def _try_reversing_changes(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:

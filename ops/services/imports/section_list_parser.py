@@ -222,7 +222,9 @@ def _add_row_fields_to_request(
             ]
             requirements = with_instructors_of_rows(requirements, parts)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
-    return ImportedRequest(*request[:6], requirements, row_id, _intern_field_set(frozenset(stated)), request.members)
+    stated_fields = _intern_field_set(frozenset(stated))
+    content = request.faculty_id, request.program, request.classrooms, request.labs, requirements
+    return ImportedRequest(request.line, request.transaction_id, *content, row_id, stated_fields, request.members)
 
 
 def _apply_named_rooms(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:

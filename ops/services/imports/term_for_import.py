@@ -195,8 +195,8 @@ def _imported_requirements(booking: Booking) -> Requirements | None:
 
 def sections_corrected_since_preview(history: RequestHistory, preview: ListPreview) -> list[str]:
     """Return the sections that a preview would change or release, and that someone has corrected since."""
-    affected = {allocation[:2] for row in preview.changed_rows for allocation in row.former}
-    affected.update(booking[:2] for booking in preview.withdrawn_bookings)
+    affected = {(former.transaction_id, former.faculty_id) for row in preview.changed_rows for former in row.former}
+    affected.update((booking.transaction_id, booking.faculty_id) for booking in preview.withdrawn_bookings)
     revised = chain.from_iterable(map(history.revised_bookings, history.terms))
     return [
         booking.name

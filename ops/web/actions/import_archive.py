@@ -59,7 +59,7 @@ class FileStore:
         identity = [term, name, sorted(faculty_ids)]
         key = sha256(json.dumps([*identity, file.options.sheets]).encode()).hexdigest()[:32]
         # Earlier releases can read the description if it has no duration.
-        options = file.options[:-1] if file.options.duration is None else file.options
+        options = [value for field, value in file.options._asdict().items() if field != "duration" or value is not None]
         description = json.dumps([*identity, options], default=date.isoformat).encode()
         with _writing:
             make_directory(self._folder.parent, 0o700)

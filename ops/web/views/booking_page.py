@@ -58,11 +58,12 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
         booking.reported_state == CONFIRMED or booking.is_restorable,
     )
     week = {"periodo": booking.term.name, "fecha": str(day), "aula": selected.room_id}
+    moved_url = moved_to and meeting_url(booking.number, moved_to.day, moved_to.start)
     return {
         "meeting_text": prevent_line_breaks(meeting_in_words(shown_meeting, translate)) if shown_meeting else "",
         "date": date_in_words(day, translate, weekday=True),
         "former_meeting": former_meeting,
-        "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(booking.number, *moved_to[:2])),
+        "moved_to": moved_to and (meeting_in_words(moved_to, translate), moved_url),
         "may_restore": is_open and bool(editor.base_command.actor),
         "people": editor.booking.requirements.seats_on(day),
         "is_past": shown_meeting is not None and has_ended(shown_meeting),

@@ -39,7 +39,8 @@ def review_proposal(cluster: ClusterOptions, sender: Sender, booking: NewBooking
     proposal = sender.send(reserve._replace(checks=request.checks), role)
     if not isinstance(proposal, Proposal):
         return proposal
-    for title, rooms in zip(("classrooms", "labs", "mobile labs"), proposal[1:4], strict=True):
+    rooms_by_title = {"classrooms": proposal.classrooms, "labs": proposal.labs, "mobile labs": proposal.mobile}
+    for title, rooms in rooms_by_title.items():
         if rooms:
             click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
     if were_hours_ignored(request.fit, proposal.fit):

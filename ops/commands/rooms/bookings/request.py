@@ -124,7 +124,8 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
         raise click.UsageError("Missing option '--faculty'.")
     if counts.count(None) != (2 if values["is_random"] else 0):
         raise click.UsageError("give either CLASSROOMS and LABS or --random")
-    classrooms, labs = random_request(Random(), program)[1:3] if values["is_random"] else counts
+    sample = random_request(Random(), program) if values["is_random"] else None
+    classrooms, labs = counts if sample is None else (sample.classrooms, sample.labs)
     booking = NewBooking(
         id=str(uuid4()) if transaction_id is None else transaction_id,
         faculty=faculty_id,

@@ -178,8 +178,8 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
 
 def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[AppliedChange]:
     return [
-        AppliedChange(*change[:3], change.to or "", hour_texts(change.hours) or None, week_texts(change.weeks) or None)
-        for change in starmap(PlacementChange, changes)
+        AppliedChange(faculty_id, transaction_id, room, to or "", hour_texts(hours) or None, week_texts(weeks) or None)
+        for faculty_id, transaction_id, room, to, hours, weeks in starmap(PlacementChange, changes)
     ]
 
 

@@ -247,7 +247,7 @@ def _build_week_timetable(
     all_week = [meeting for meeting in meetings if meeting.day is None]
     columns = []
     for day in range(extent.days):
-        that_day = build_grid_blocks((meeting for meeting in by_hour if meeting.day == day), *extent[:2])
+        that_day = build_grid_blocks((meeting for meeting in by_hour if meeting.day == day), extent.start, extent.end)
         blocks = list(mark_closed_periods(that_day, cell.closure if cell else None, day, translate))
         ask = None
         if cell is not None and cell.state != CLOSED and not all_week and not room_map.is_over:

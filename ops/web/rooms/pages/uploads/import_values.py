@@ -82,7 +82,7 @@ def read_answers(form: FormData, earlier: Answers, kind: FileKind) -> Answers:
     for name, shown_role, role in _read_rows(form, ROLE_FIELDS):
         if role != shown_role and role in (IGNORED, *kind.roles):
             roles[name] = role
-    meanings = {answer[:2]: answer for answer in earlier.meanings}
+    meanings = {(answer.column, answer.value): answer for answer in earlier.meanings}
     for column, value, shown_meaning, choice, text in _read_rows(form, VALUE_FIELDS):
         meaning = f"{choice}:{text}" if choice in (WEEKS, TEXT) else choice
         if meaning != shown_meaning:
