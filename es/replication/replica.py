@@ -1,15 +1,7 @@
 """A server's replication protocol as a pure state machine.
 
 The inputs are requests, messages, timer ticks and completed writes. The outputs are effects, which the shell (the
-surrounding I/O code) carries out:
-
-    replica = Replica(log, machines, timing, now)
-    refusal = replica.submit(waiter, application, command, now)     # for each client request
-    effects = replica.flush(now)                                    # after the requests of one loop iteration
-    effects = replica.step(message, sender, now)                    # for a message from a peer or the witness
-    effects = replica.on_persisted(serial, now)                     # when a write is durable
-    effects = replica.on_peer_gone(peer, now)                       # when a peer's process seems to have ended
-    effects = replica.tick(now)                                     # no later than `deadline(now)`
+surrounding I/O code) carries out. The docstring of `es.replication` shows the loop.
 
 This module dispatches messages and implements leader election: adopting the witness's membership records (`Register`),
 promising an epoch and claiming it (R5, R6). The roles are defined in role_transitions.py, the primary in primary.py and
