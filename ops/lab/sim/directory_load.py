@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Generator
 from datetime import timedelta
+from functools import partial
 from hashlib import sha256
 from itertools import count, pairwise
 from typing import Any, TypeAlias
@@ -60,6 +61,8 @@ ACCOUNT = "eva@example.edu"
 MAIL_LEASE_MS = 500
 SEMINAR_ROOM = Room("seminar room", CLASSROOM, "annex", 20)
 SMALL_ROOM = Room("small room", CLASSROOM, "annex", 10)
+
+_reserve_room = partial(Reserve, faculty_id=ADDED_FACULTY, faculty="", program_id=0, classrooms=1, labs=0)
 
 
 class DirectoryLoad(RoomsLoad):
@@ -154,8 +157,8 @@ class DirectoryLoad(RoomsLoad):
             meanings = (("Type", f"type {number}", "lab"),)
             yield build_change_command(events.ImportAnswersSaved("header", (ADDED_FACULTY,), "", meanings))
             person = Attribution(link.name, LINK, link.id, import_id, role=role)
-            request = Reserve(
-                f"web-{next(self._request_ids)}", ADDED_FACULTY, "", 0, f"course {number}", "", 1, 0, accept=True
+            request = _reserve_room(
+                transaction_id=f"web-{next(self._request_ids)}", program=f"course {number}", term="", accept=True
             )
             request = request._replace(term=self.terms[-1], default_term=True, by_name=True, attribution=person)
             yield request
@@ -203,7 +206,7 @@ class DirectoryLoad(RoomsLoad):
         for _ in range(3):
             number = next(self._request_ids)
             meeting = str(MONDAY + timedelta(number % 50)), 600, 660
-            request = Reserve(f"web-{number}", ADDED_FACULTY, "", 0, "talk", RULED_TERM, 1, 0, by_name=True)
+            request = _reserve_room(transaction_id=f"web-{number}", program="talk", term=RULED_TERM, by_name=True)
             lecturer = Attribution("lecturer", PROXY, role=REQUESTER_ROLE)
             self._latest_request_id = request.transaction_id
             yield request._replace(fit=Requirements(dates=(meeting,)), planned=SEMINAR_ROOM.id, attribution=lecturer)
@@ -228,8 +231,8 @@ class DirectoryLoad(RoomsLoad):
         accounts = (f"instructor{name}@example.edu",)
         instructor = Attribution(accounts[0], PROXY, role=REQUESTER_ROLE)
         requirements = Requirements(hours=parse_meeting_times(["MO 14:00-16:00"]), accounts=accounts)
-        yield Reserve(
-            "class", ADDED_FACULTY, "", 0, "course 0", RULED_TERM, 1, 0, fit=requirements, accept=True, by_name=True
+        yield _reserve_room(
+            transaction_id="class", program="course 0", term=RULED_TERM, fit=requirements, accept=True, by_name=True
         )
         amendment, number = Amendment(ADDED_FACULTY, "class"), next(self._request_ids)
         change = CorrectPlacements(f"assign-{number}", RULED_TERM, faculty_actor(ADDED_FACULTY), "illness")
@@ -256,7 +259,9 @@ class DirectoryLoad(RoomsLoad):
             yield ChangeDirectory(f"web-{next(self._request_ids)}", change, f"web:{-name}")
             if isinstance(change, events.RolesAssigned | events.PersonRemoved):
                 transaction_id = f"web-{next(self._request_ids)}"
-                request = Reserve(transaction_id, ADDED_FACULTY, "", 0, "course 0", self.terms[-1], 1, 0, accept=True)
+                request = _reserve_room(
+                    transaction_id=transaction_id, program="course 0", term=self.terms[-1], accept=True
+                )
                 yield request._replace(by_name=True, attribution=Attribution(ACCOUNT, OIDC, role=role))
         yield ChangeDirectory(f"web-{next(self._request_ids)}", events.ErasureOrdered(ACCOUNT, ()), REGISTRAR)
 
@@ -267,7 +272,7 @@ class DirectoryLoad(RoomsLoad):
         yield SetTermDates("dates", DATED_TERM, REGISTRAR, str(MONDAY), str(MONDAY + timedelta(weeks=8)))
         transaction_id, person = f"web-{next(self._request_ids)}", Attribution("registrar", COMMAND)
         requirements = Requirements(SMALL_ROOM.seats + 1, hours=parse_meeting_times(["MO 08:00-10:00"]))
-        request = Reserve(transaction_id, ADDED_FACULTY, "", 0, "course 0", DATED_TERM, 1, 0, fit=requirements)
+        request = _reserve_room(transaction_id=transaction_id, program="course 0", term=DATED_TERM, fit=requirements)
         yield request._replace(planned=SMALL_ROOM.id, planned_only=True, over_capacity=True, accept=True, by_name=True)
         release = Release(transaction_id, ADDED_FACULTY, REGISTRAR, "undone", attribution=person)
         yield release._replace(by_import=True, at=(Period(weeks=parse_week_ranges(["3-53"])),))
@@ -279,8 +284,8 @@ class DirectoryLoad(RoomsLoad):
         """Change a booking that both interfaces share. Each learns of changes only when it is overtaken."""
         yield OpenTerm("open", DATED_TERM, (SMALL_ROOM,), REGISTRAR)
         requirements = Requirements(hours=parse_meeting_times(["TU 08:00-10:00"]))
-        yield Reserve(
-            "shared", ADDED_FACULTY, "", 0, "course 0", DATED_TERM, 1, 0, fit=requirements, accept=True, by_name=True
+        yield _reserve_room(
+            transaction_id="shared", program="course 0", term=DATED_TERM, fit=requirements, accept=True, by_name=True
         )
         read_seq = self._answered_seqs[name]
         for _ in range(3):

@@ -78,8 +78,19 @@ def build_room_request(
 ) -> Reserve:
     """Return the message with which a requester asks for a room."""
     faculty, labs = config.faculty_names()[faculty_id], int(room.kind == LAB)
-    request = Reserve(transaction_id, faculty_id, faculty, 0, title, term, 1 - labs, labs, fit=requirements)
-    return request._replace(planned=room.id, by_name=True)
+    return Reserve(
+        transaction_id=transaction_id,
+        faculty_id=faculty_id,
+        faculty=faculty,
+        program_id=0,
+        program=title,
+        term=term,
+        classrooms=1 - labs,
+        labs=labs,
+        fit=requirements,
+        planned=room.id,
+        by_name=True,
+    )
 
 
 def requested_break_name(booking: Booking) -> str | None:
