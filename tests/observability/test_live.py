@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import math
 import shutil
+import socket
 import subprocess
 import time
 from bisect import bisect_left
@@ -58,6 +59,13 @@ PHASES = ("detect", "promote", "first_reply")
 CLASSROOMS, CLASSROOMS_PER_REQUEST = 380, 10
 REQUESTS_PER_FACULTY = 10
 """Before the failover, and again after it: more in total than there are classrooms."""
+
+
+def test_up_reaches_prometheus_without_the_proxy_of_the_environment(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as proxy:
+        settings = {"http_proxy": f"http://127.0.0.1:{proxy.getsockname()[1]}", "no_proxy": ""}
+        with cluster(tmp_path / "c", *OPTIONS, settings=settings) as running:
+            assert running.ready["prometheus"]["url"]
 
 
 def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 from urllib.error import HTTPError
-from urllib.request import urlopen
+from urllib.request import ProxyHandler, build_opener
 
 import click
 
@@ -67,8 +67,9 @@ def is_ready(config: ClusterConfig) -> bool:
 
     Rates need a sample from before the first request, and the first scrape comes several seconds after startup.
     """
+    opener = build_opener(ProxyHandler({}))  # the proxy in `http_proxy` cannot reach this machine's loopback
     try:
-        with urlopen(f"{prometheus_url(config)}/api/v1/targets?state=active", timeout=READY_LIMIT_S) as response:
+        with opener.open(f"{prometheus_url(config)}/api/v1/targets?state=active", timeout=READY_LIMIT_S) as response:
             targets = json.load(response)["data"]["activeTargets"]
     except HTTPError as response:  # Prometheus is still starting
         response.close()
