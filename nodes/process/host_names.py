@@ -80,6 +80,14 @@ def resolve_endpoint(endpoint: str, wait_s: float = 0) -> str | None:
     return None if address is None else f"tcp://{address}:{port}"
 
 
+def is_lookup_pending(host: str, wait_s: float = 0) -> bool:
+    """Return whether a host's first look-up is still worth waiting for, after waiting at most `wait_s` for it."""
+    if address_of(host) is not None:
+        return False
+    name = _names[host]
+    return time.monotonic() < name.created_s + FIRST_LOOKUP_S and not name.was_looked_up.wait(wait_s)
+
+
 def wait_for_addresses(endpoints: Iterable[str]) -> None:
     """Wait for the first look-ups of endpoints, in parallel. A client calls this before its timeouts start."""
     for endpoint in [endpoint for endpoint in endpoints if resolve_endpoint(endpoint) is None]:

@@ -9,17 +9,18 @@ process responds at its address, `"foreign"` names that process. `aulario status
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from socket import create_connection
 from typing import Any
 from urllib.parse import urlsplit
 
 from nodes.config.cluster import ClusterConfig, ServiceConfig, http_address
-from nodes.process.host_names import FIRST_LOOKUP_S, address_of
+from nodes.process.host_names import FIRST_LOOKUP_S, address_of, is_lookup_pending
 
 STATUS_TIMEOUT_S = 1.0
 STATUS_BYTES_MAX = 1 << 20
 ASKING_AT_ONCE = 16
+LOOKUP_TURN_S = 0.02
 
 Plain = dict[str, Any]
 
@@ -35,6 +36,18 @@ def fetch_status(url: str) -> Plain | None:
             return parse_status(answer.read(STATUS_BYTES_MAX))
     except (OSError, ValueError):
         return None
+
+
+def fetch_server_statuses(config: ClusterConfig) -> Iterator[Plain]:
+    """Yield the `/status` of each server that responds. A caller that stops early waits for no other host name."""
+    # A local server answers or refuses at once, whereas a lost machine costs a timeout.
+    servers = sorted(config.servers, key=lambda server: not server.data.exists())
+    while servers:
+        server = servers.pop(0)
+        if is_lookup_pending(http_address(server.http)[0], LOOKUP_TURN_S):
+            servers.append(server)
+        elif (status := fetch_status(server.http)) and status.get("cluster_id") == config.cluster_id:
+            yield status
 
 
 def build_status_request(url: str) -> bytes:

@@ -34,6 +34,7 @@ class PendingCall:
 
     waits_for_servers   keep trying while no server listens or accepts the key, instead of failing within a second
     retries_busy        retry after BUSY, instead of returning it
+    is_timeout_paused   while it returns true, the request is sent as usual, but its time does not run out
     """
 
     def __init__(
@@ -44,6 +45,7 @@ class PendingCall:
         *,
         waits_for_servers: bool = False,
         retries_busy: bool = True,
+        is_timeout_paused: Callable[[], bool] = lambda: False,
     ) -> None:
         self.request, self.on_done = request, on_done
         self.waits_for_servers, self.retries_busy = waits_for_servers, retries_busy
@@ -57,11 +59,15 @@ class PendingCall:
         self.retry_due_us: dict[str, int] = {}
         """When each server is asked again. A server that is not listed is asked at once."""
         self._backoff = 1
+        self._is_timeout_paused = is_timeout_paused
         self._running_us, self._last_turn_us = 0, self.started_us
 
     def count_running_time(self, now_us: int) -> int:
         """Return the call's age without the pauses of this process. Call this in every turn of the loop."""
-        self._running_us += min(now_us - self._last_turn_us, _TURN_MAX_US)
+        if self._is_timeout_paused():
+            self.deadline_us += now_us - self._last_turn_us
+        else:
+            self._running_us += min(now_us - self._last_turn_us, _TURN_MAX_US)
         self._last_turn_us = now_us
         return self._running_us
 

@@ -14,10 +14,11 @@ from itertools import starmap
 from queue import SimpleQueue
 from threading import RLock, Thread
 from typing import Final
+from urllib.parse import urlsplit
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import TimingConfig
-from nodes.process.host_names import wait_for_addresses
+from nodes.process.host_names import is_lookup_pending
 from nodes.process.loop import Loop, read_clock
 from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.client.channel import Channel
@@ -49,6 +50,7 @@ class PrimaryConnection:
         context: sockets.Context | None = None,
     ) -> None:
         self._servers, self.security = servers, security
+        self._hosts = [urlsplit(endpoint).netloc.rpartition(":")[0] for endpoint in servers.values()]
         self._retry_us = timing.retry_ms * 1_000
         self._silence_us = timing.hb_interval_ms * timing.hb_liveness * 1_000
         self._channels: list[Channel] = []
@@ -83,11 +85,9 @@ class PrimaryConnection:
         def put_answer(position: int, answer: ServerAnswer | None) -> None:
             finished.put((position, answer))
 
-        with interruptible():
-            wait_for_addresses(self._servers.values())
+        new_call = partial(PendingCall, waits_for_servers=waits_for_servers, is_timeout_paused=self._needs_lookup)
         calls = [
-            PendingCall(request, within_us, partial(put_answer, position), waits_for_servers=waits_for_servers)
-            for position, request in enumerate(requests)
+            new_call(request, within_us, partial(put_answer, position)) for position, request in enumerate(requests)
         ]
         try:
             self.start_calls(calls)
@@ -148,6 +148,10 @@ class PrimaryConnection:
         primary = self.active_server
         for channel in self._channels:
             channel.advance(primary, now.boot_us, self._retry_us)
+
+    def _needs_lookup(self) -> bool:
+        """Return whether the primary may be a server whose host name is still being looked up."""
+        return self.active_server is None and any(map(is_lookup_pending, self._hosts))
 
     def _maintain(self, now: ClockReading) -> None:
         for channel in [channel for channel in self._channels if not channel.calls]:

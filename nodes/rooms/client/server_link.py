@@ -71,6 +71,8 @@ class ServerLink:
             elif age_ms >= sockets.CONNECT_TIMEOUT_MS:  # a new socket avoids libzmq's growing pauses between attempts
                 self.close()
                 self._monitor = None
+            else:
+                sockets.follow_host_name(self._socket)
         if self._socket is not None or age_ms < sockets.RECONNECT_IVL_MS:
             return
         self._opened_us = now_us
