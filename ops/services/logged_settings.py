@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig, LoggedSettings, ServerConfig
-from ops.cluster.status_polling import fetch_status
+from ops.cluster.status_polling import fetch_server_statuses, fetch_status
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError
@@ -17,11 +17,7 @@ from ops.errors import OperationError
 def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
     """Return the settings of the primary, or else of any server that responds, or None."""
     settings = None
-    # A local server answers or refuses at once, whereas a lost machine costs a timeout.
-    for server in sorted(config.servers, key=lambda server: not server.data.exists()):
-        status = fetch_status(server.http)
-        if status is None or status.get("cluster_id") != config.cluster_id:
-            continue
+    for status in fetch_server_statuses(config):
         faculties = {int(faculty_id): name for faculty_id, name in status.get("added_faculties", {}).items()}
         is_active = status.get("activated", False)
         level = status.get("format_level", int(is_active))  # release 0.3.0 reports only the activation

@@ -4,22 +4,30 @@ import os
 import socket
 import subprocess
 import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import pytest
 import zmq
 
+import aulario
 from nodes.process import host_names
 from nodes.process.loop import Loop
 from nodes.rooms import principals
+from nodes.rooms.client.position import ask_position
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.exit_detector import ExitDetector
 from nodes.transport.reconnect_watchdog import Reconnector
+from ops.services.logged_settings import fetch_logged_settings
+from tests.api.client import Api
 from tests.process.running_cluster import wait_for
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
+from tests.web.in_process import in_process_cluster
 
 HOSTS = Path("/etc/hosts")
 
@@ -85,9 +93,52 @@ def silent_name_server_delays_neither_messages_nor_exit_detection(process):
         assert "other.test" not in host_names.unresolved_names(), "its look-up must still be in progress"
 
 
+def with_host_name(server, host):
+    endpoints = {
+        name: value.replace("127.0.0.1", host) for name, value in asdict(server).items() if "://" in str(value)
+    }
+    return replace(server, **endpoints)
+
+
+def clients_do_not_wait_for_the_name_of_a_lost_machine(_process):
+    host_names.FIRST_LOOKUP_S = 10 * WITHIN_S
+    with socket.socket(type=socket.SOCK_DGRAM) as name_server, in_process_cluster(Path(sys.argv[2], "c")) as cluster:
+        name_server.bind(("127.0.0.1", 53))
+        api, servers = Api(cluster), cluster.config.servers
+        lost = replace(with_host_name(servers[0], "lost.test"), name="lost", data=Path(sys.argv[2]))
+        config = replace(cluster.config, servers=(lost, *servers))
+        assert ask_position(config, time.monotonic() + WITHIN_S).seq > 0
+        assert fetch_logged_settings(config).is_active
+        aulario.connect(["https://lost.test", api.url], token=api.reader).close()
+        assert host_names.is_lookup_pending("lost.test")
+
+
+def timeout_does_not_run_during_the_lookup_of_the_primary(_process):
+    host_names.FIRST_LOOKUP_S, timeout_s = WITHIN_S, 3
+    with socket.socket(type=socket.SOCK_DGRAM) as name_server, in_process_cluster(Path(sys.argv[2], "c")) as cluster:
+        name_server.bind(("127.0.0.1", 53))
+        servers = tuple(with_host_name(server, "slow.test") for server in cluster.config.servers)
+        config = replace(cluster.config, servers=servers)
+        with ThreadPoolExecutor() as pool:
+            position = pool.submit(ask_position, config, time.monotonic() + timeout_s)
+            settings = pool.submit(fetch_logged_settings, config)
+            query, client = name_server.recvfrom(512)
+            time.sleep(timeout_s + 1)  # the name server is slow
+            header = query[:2] + bytes.fromhex("8180 0001 0001 0000 0000")
+            address_record = bytes.fromhex("c00c 0001 0001 0000003c 0004") + socket.inet_aton("127.0.0.1")
+            name_server.sendto(header + query[12:] + address_record, client)
+        assert position.result().seq > 0 and settings.result().is_active
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "scenario", [name_appears_moves_and_disappears, silent_name_server_delays_neither_messages_nor_exit_detection]
+    "scenario",
+    [
+        name_appears_moves_and_disappears,
+        silent_name_server_delays_neither_messages_nor_exit_detection,
+        clients_do_not_wait_for_the_name_of_a_lost_machine,
+        timeout_does_not_run_during_the_lookup_of_the_primary,
+    ],
 )
 def test_host_names(scenario, tmp_path):
     if subprocess.run(["sh", "-c", "unshare --net --mount ip link"], capture_output=True, check=False).returncode:
