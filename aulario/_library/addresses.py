@@ -36,6 +36,7 @@ class Addresses:
         self.current = 0
         """The index of the URL to try first."""
         self.proxy = None if proxy is None else _parse_url("proxy", proxy)
+        self.has_ca = ca is not None
         try:
             self.tls = httpx2.create_ssl_context() if ca is None else ssl.create_default_context(cafile=ca)
         except (OSError, TypeError) as error:

@@ -16,6 +16,7 @@ from aulario._library.errors import LogUnavailable, PositionNotInLog
 from es.codec import Batch
 from es.errors import EsError
 from es.log.lmdb_log import DATA_FILE, LmdbLog
+from ops.cluster.status_polling import fetch_server_statuses
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import local_datetime
 from ops.errors import OperationError
@@ -111,6 +112,11 @@ def _choose_log(cluster: ClusterOptions) -> LogSource:
     return choose_current_log(config, local_log_directories(config))
 
 
+def _require_primary(cluster: ClusterOptions) -> None:
+    if not any(status.get("active") for status in fetch_server_statuses(cluster.load_configuration())):
+        raise LogUnavailable("could not follow the log: no primary responded; check the cluster with aulario status")
+
+
 def _watch_logs(cluster: ClusterOptions, source: LogSource, outage_s: float) -> Iterator[LogSource | None]:
     """Yield the current log whenever it may have grown, or None during an outage. Raises if that lasts too long."""
     logs, failing_since_s = source.replicas or [source.data_dir], None
@@ -122,10 +128,14 @@ def _watch_logs(cluster: ClusterOptions, source: LogSource, outage_s: float) -> 
         time.sleep(POLL_S)
         while (times := _modification_times(logs)) == seen_times and time.monotonic() < recheck_at_s:
             time.sleep(POLL_S)
+        is_idle = not has_changed and times == seen_times
         seen_times, has_changed = times, times != seen_times
         try:
             source = _choose_log(cluster)
             require_current(source)
+            # A machine that has every log reads without a primary, so an outage would look like an idle cluster.
+            if is_idle and source.position is None and cluster.data_dir is None:
+                _require_primary(cluster)
         except (LogUnavailable, EsError, OperationError):
             failing_since_s = failing_since_s or time.monotonic()
             if time.monotonic() - failing_since_s > outage_s:

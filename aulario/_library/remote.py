@@ -1,10 +1,11 @@
 """Internal: send a client's calls to the HTTP API, and repeat them at the next address after a temporary failure."""
 
 import dataclasses
-import socket
+import math
+import ssl
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, suppress
+from contextlib import closing
 from datetime import UTC, datetime, tzinfo
 from functools import cache
 from itertools import count
@@ -17,27 +18,19 @@ import msgspec
 from aulario._library.addresses import Addresses
 from aulario._library.channel import OUTAGE_S, encode_arguments
 from aulario._library.errors import Error, InvalidArgument, LogUnavailable, PositionNotInLog, Refused, Unavailable
+from aulario._library.http_connection import HttpConnection, InterfaceSilent
 from aulario._library.results import RESULT_TYPES, Event
 
 CONNECT_S: Final = 3.0
 ATTEMPT_S: Final = 25.0
 """How long to wait for a response before trying the next address. A web interface responds within 20 seconds."""
 
+SILENCE_S: Final = 2.0
+"""How long to wait for a response before a health check, and then for the health check."""
+
 PAUSE_MAX_S: Final = 1.0
 POLL_WAIT_S: Final = 15
 PAGE_EVENTS: Final = 5_000
-
-_KEEPALIVE: Final = {"TCP_KEEPIDLE": 3, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 6_000}
-"""A lost machine sends no reset. With these options, a connection to it fails after six seconds."""
-
-_SOCKET_OPTIONS: Final = [
-    (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
-    *(
-        (socket.IPPROTO_TCP, getattr(socket, name), value)
-        for name, value in _KEEPALIVE.items()
-        if hasattr(socket, name)
-    ),
-]
 
 
 @dataclasses.dataclass
@@ -51,21 +44,15 @@ class _Failure:
     may_have_arrived: bool = False
     is_in_progress: bool = False
     has_timed_out: bool = False
+    is_silent: bool = False
 
 
 class HttpChannel:
     """A `Channel` to the web interfaces. It returns times in `zone`."""
 
     def __init__(self, addresses: Addresses, zone: tzinfo = UTC) -> None:
-        # One connection, so that `interrupt` knows its socket. It expires before a web interface would close it.
-        limits = httpx2.Limits(max_connections=1, keepalive_expiry=2)
-        transport = httpx2.HTTPTransport(
-            addresses.tls, limits=limits, proxy=addresses.proxy, socket_options=_SOCKET_OPTIONS
-        )
-        headers = {"Authorization": f"Bearer {addresses.token}", "Content-Type": "application/json"}
-        self._http = httpx2.Client(transport=transport, headers=headers, trust_env=False, follow_redirects=False)
         self._addresses, self._zone = addresses, zone
-        self._socket: socket.socket | None = None
+        self._connection = HttpConnection(addresses)
         self.is_usable = True
 
     def call(self, function: str, arguments: Mapping[str, object], timeout_s: float | None, is_write: bool) -> Any:
@@ -82,8 +69,9 @@ class HttpChannel:
         if arguments["types"] is not None:
             self.call("check_events", arguments, timeout_s, is_write=False)
         position = {name: arguments[name] for name in ("after", "hash") if arguments[name]}
+        # An outage may show only when a long poll ends, so a short timeout needs short polls.
+        wait = {"wait": math.ceil(min(POLL_WAIT_S, (timeout_s or math.inf) / 4))} if follows else {}
         while follows or last_seq is None or position["after"] < last_seq:
-            wait = {"wait": POLL_WAIT_S} if follows else {}
             page = self._request("events", None, {**position, **wait, "limit": PAGE_EVENTS}, timeout_s, is_write=False)
             last_seq = page["last"] if last_seq is None else last_seq
             position["after"] = page["after"]
@@ -95,13 +83,11 @@ class HttpChannel:
 
     def interrupt(self) -> None:
         self.is_usable = False
-        if self._socket is not None:
-            with suppress(OSError):  # closing it would not wake its reader, and SSLSocket's method is not thread-safe
-                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+        self._connection.interrupt()
 
     def close(self) -> None:
         self.is_usable = False
-        self._http.close()
+        self._connection.close()
 
     def _request(
         self, path: str, body: bytes | None, query: dict[str, Any], timeout_s: float | None, *, is_write: bool
@@ -110,28 +96,37 @@ class HttpChannel:
         addresses, limit_s = self._addresses, OUTAGE_S if timeout_s is None else timeout_s
         deadline_s, attempt_s = time.monotonic() + limit_s + query.get("wait", 0), ATTEMPT_S
         index, may_have_arrived, failures = addresses.current, False, dict[str, _Failure]()
+        # Even a short timeout leaves time for a request and a health check at every address.
+        silences_s = dict.fromkeys(addresses.urls, min(SILENCE_S, limit_s / (2 * len(addresses.urls))))
+        is_import = path == "client/import_sections"
         for attempt in count():
-            url = addresses.urls[index]
+            url, within_s = addresses.urls[index], min(attempt_s, deadline_s - time.monotonic())
             try:
-                outcome = self._attempt(url, path, body, query, min(attempt_s, deadline_s - time.monotonic()))
+                outcome = self._attempt(url, path, body, query, within_s, silences_s[url])
             except Refused as refusal:
                 # An import has no id, so a refusal says nothing about the rows that an earlier attempt sent.
-                if not (is_write and may_have_arrived and path == "client/import_sections"):
+                if not (is_write and may_have_arrived and is_import):
                     raise
                 outcome = _Failure(str(refusal), is_final=True)
             if not isinstance(outcome, _Failure):
                 return outcome
-            failures[url], may_have_arrived = outcome, may_have_arrived or outcome.may_have_arrived
+            may_have_arrived |= outcome.may_have_arrived
+            # A last attempt that the deadline cut short explains less than the previous one.
+            if url not in failures or within_s > PAUSE_MAX_S or time.monotonic() < deadline_s:
+                failures[url] = outcome
             if outcome.is_final:
                 failures = {url: outcome}
                 break
             if outcome.has_timed_out:
                 attempt_s *= 2  # the response may only be slow to compute
+            if outcome.is_silent:
+                silences_s[url] *= 2  # the network or the name server may be slow for every address
             if query.pop("wait", 0):  # the timeout of a long poll starts with the outage
                 deadline_s = time.monotonic() + limit_s
-            if not outcome.is_in_progress:
+            # An import outlives a call that times out, and only the same interface can return its result.
+            if not (outcome.is_in_progress or (is_import and outcome.has_timed_out)):
                 addresses.current = index = (index + 1) % len(addresses.urls)
-            elif timeout_s is None:
+            if outcome.is_in_progress and timeout_s is None:
                 deadline_s = time.monotonic() + limit_s
             # Each address gets one attempt at once. After that, the pauses grow.
             pause_s = 0 if len(failures) < len(set(addresses.urls)) else min(0.05 * (attempt + 1), PAUSE_MAX_S)
@@ -144,40 +139,46 @@ class HttpChannel:
         message = "; ".join(f"{url}: {failure.reason}" for url, failure in failures.items())
         raise (Error if is_write and may_have_arrived else error)(message.replace(addresses.token, "TOKEN"))
 
-    def _attempt(self, url: str, path: str, body: bytes | None, query: dict[str, Any], within_s: float) -> Any:
+    def _attempt(
+        self, url: str, path: str, body: bytes | None, query: dict[str, Any], within_s: float, silence_s: float
+    ) -> Any:
         """Return the response's JSON or a `_Failure`. Raises the Error of a definite refusal."""
         within_s = max(within_s, 0.001)
+        if self._connection.is_interrupted:
+            self._connection = HttpConnection(self._addresses)
+        if not self.is_usable:  # `interrupt` may have reached only the previous connection
+            self._connection.interrupt()
         try:
-            response = self._http.request(
+            response = self._connection.request(
                 "GET" if body is None else "PUT",
-                f"{url}/api/{path}",
+                url,
+                f"/api/{path}",
+                silence_s,
+                headers={"Authorization": f"Bearer {self._addresses.token}", "Content-Type": "application/json"},
                 content=body,
                 params=query,
                 timeout=httpx2.Timeout(within_s, connect=min(within_s, CONNECT_S)),
-                extensions={"trace": self._remember_socket},
             )
         except httpx2.RequestError as error:
-            if "CERTIFICATE_VERIFY_FAILED" in str(error):
-                return _Failure(f"the certificate is not trusted ({error}); for a private CA, pass its file as ca")
-            is_connected = not isinstance(error, httpx2.ConnectError | httpx2.ConnectTimeout | httpx2.ProxyError)
+            if reason := _explain_certificate_error(error, self._addresses.has_ca):
+                return _Failure(reason)
+            is_connected, is_silent = self._connection.has_sent_request, isinstance(error, InterfaceSilent)
             return _Failure(
                 f"{'no response' if is_connected else 'could not connect'} ({error or type(error).__name__})",
-                is_temporary=path != "client/open",  # `connect` reports a mistyped address at once
+                is_temporary=is_silent or path != "client/open",  # `connect` reports a mistyped address at once
                 may_have_arrived=is_connected,
                 has_timed_out=isinstance(error, httpx2.ReadTimeout),
+                is_silent=is_silent,
             )
         if "Aulario-Position" not in response.headers:
             return _foreign_failure(response)
-        if "Aulario-Unconfirmed-Since" in response.headers and response.is_success and "wait" not in query:
-            return _Failure("its log may be outdated, because no primary responded", LogUnavailable, is_temporary=True)
         content = msgspec.json.decode(response.content)
-        return content if response.is_success else _problem_failure(content)
-
-    def _remember_socket(self, step: str, details: Mapping[str, Any]) -> None:
-        if step.endswith((".connect_tcp.complete", ".start_tls.complete")):
-            self._socket = details["return_value"].get_extra_info("socket")
-            if not self.is_usable:
-                self.interrupt()
+        if not response.is_success:
+            return _problem_failure(content)
+        # A follower can use the events of an outdated log, but must not take their absence for an idle cluster.
+        if "Aulario-Unconfirmed-Since" in response.headers and not ("wait" in query and content["events"]):
+            return _Failure("its log may be outdated, because no primary responded", LogUnavailable, is_temporary=True)
+        return content
 
 
 _EVENT_FIELDS: Final = [field.name for field in dataclasses.fields(Event) if field.name != "time"]
@@ -191,6 +192,24 @@ def fetch_time_zone(addresses: Addresses, timeout_s: float | None) -> tzinfo:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError):  # neither the cluster nor its machine has a named zone
         return UTC
+
+
+def _explain_certificate_error(error: BaseException | None, has_ca: bool) -> str | None:
+    """Return the cause and the remedy if a certificate caused the error, otherwise None."""
+    while isinstance(error, BaseException) and not isinstance(error, ssl.SSLCertVerificationError):
+        error = error.__cause__ or next(iter(error.args), None)  # httpcore2 keeps the cause only as an argument
+    if not isinstance(error, ssl.SSLCertVerificationError):
+        return None
+    match error.verify_code:  # OpenSSL's X509_V_ERR constants
+        case 9 | 10:  # not yet valid, or expired
+            remedy = "check this machine's clock, or renew the certificate"
+        case 62 | 64:  # for another host name or address
+            remedy = "use a URL with a host name that the certificate lists"
+        case _ if has_ca:
+            remedy = "check that the given CA issued it, and that the server sends any intermediate certificates"
+        case _:
+            remedy = "for a private CA, pass its file as ca"
+    return f"the certificate is not trusted ({error.verify_message.rstrip('.')}); {remedy}"
 
 
 def _foreign_failure(response: httpx2.Response) -> _Failure:

@@ -11,22 +11,37 @@ import pytest
 from cryptography.hazmat.primitives.serialization import Encoding
 
 import aulario
+from aulario._library import remote
 from aulario._library.addresses import Addresses
+from ops.lab.scratch_directory import find_free_base_port
 from ops.services.imports import section_import
 from ops.services.imports.errors import ImportRefused
 from ops.web.api.writing import section_import_endpoint
 from tests.api.writing import EVERY_PRINCIPAL
 from tests.api.writing import writer as writer
 from tests.certificates import AUTHORITY, write_certificate
+from tests.process.running_cluster import wait_for
+from tests.waiting import WITHIN_S
+from tests.web.nginx import HOST, create_certificate, documented_config, start_nginx
 
 
 class Relay(BaseHTTPRequestHandler):
     """A proxy in front of the API. `server.faults` has what happens to the next calls, instead of a response."""
 
+    def do_GET(self):
+        self.server.gets.append((self.path, self.headers["Authorization"]))
+        self.send_response(self.server.ready_status)
+        self.end_headers()
+
     def do_PUT(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.server.paths.append(self.path)
         fault = self.server.faults.pop(0) if self.server.faults else None
+        if fault == "hang":
+            self.rfile.read()  # until the client disconnects
+            return
+        if fault == "slow":
+            wait_for(lambda: len(self.server.gets) >= 2, "a second health check")
         headers = {} if fault == "forget token" else {"Authorization": self.headers["Authorization"]}
         if isinstance(fault, int):
             status, content = fault, self.headers["Authorization"].encode()
@@ -49,6 +64,7 @@ def start_relay(api):
     def start(*faults, tls=None):
         server = resources.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Relay))
         server.api, server.faults, server.paths = api, list(faults), []
+        server.gets, server.ready_status = [], 200
         server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
         if tls:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
@@ -114,12 +130,30 @@ def test_plain_http_to_another_machine_is_refused_before_connecting(token):
         Addresses(["https://a.invalid", "http://b.invalid"], token, None, None, allow_http=False)
 
 
-def test_certificate_must_be_trusted(token, start_relay, tmp_path):
-    write_certificate(tmp_path, "127.0.0.1")
-    (tmp_path / "ca.pem").write_bytes(AUTHORITY.public_bytes(Encoding.PEM))
+def server_context(directory, *hosts, days=90):
+    write_certificate(directory, *hosts, days=days)
+    (directory / "ca.pem").write_bytes(AUTHORITY.public_bytes(Encoding.PEM))
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(tmp_path / "rooms.pem", tmp_path / "rooms.key")
-    relay = start_relay(tls=tls)
+    tls.load_cert_chain(directory / "rooms.pem", directory / "rooms.key")
+    return tls
+
+
+@pytest.mark.parametrize(
+    ("host", "days", "ca", "message"),
+    [
+        ("127.0.0.1", -1, "ca.pem", "has expired.*renew the certificate$"),
+        (HOST, 90, "ca.pem", "mismatch.*that the certificate lists$"),
+        ("127.0.0.1", 90, "other.crt", "the given CA issued it"),
+    ],
+)
+def test_certificate_error_names_its_cause(token, start_relay, tmp_path, host, days, ca, message):
+    create_certificate(tmp_path / "other", "Another authority")
+    relay = start_relay(tls=server_context(tmp_path, host, days=days))
+    assert_fails(aulario.Unavailable, message, relay.url, token, ca=tmp_path / ca)
+
+
+def test_certificate_must_be_trusted(token, start_relay, tmp_path):
+    relay = start_relay(tls=server_context(tmp_path, "127.0.0.1"))
     assert_fails(aulario.Unavailable, "certificate is not trusted.* ca$", relay.url, token)
     assert_fails(aulario.InvalidArgument, "^ca: .*No such file", relay.url, token, ca=tmp_path / "missing")
     assert relay.paths == []
@@ -174,6 +208,79 @@ def test_long_import_stays_with_the_interface_that_runs_it(token, start_relay, t
         result = client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
     assert result.counts == {"ACCEPTED": 1}
     assert len(first.paths) > 2 and second.paths == []
+
+
+@pytest.mark.usefixtures("writer")
+@pytest.mark.parametrize("timeout", [None, 10])
+def test_call_leaves_a_hung_interface(api, token, start_relay, term, monkeypatch, timeout):
+    monkeypatch.setattr(remote, "ATTEMPT_S", 1_000)
+    if timeout:
+        monkeypatch.setattr(remote, "SILENCE_S", timeout)
+    relay = start_relay()
+    with aulario.connect([relay.url, api.url], token=token, timeout=timeout) as client:
+        relay.shutdown()  # it still accepts connections
+        assert client.book("Art", faculty=1, term=term, when="Mo 8-10").status == "ACCEPTED"
+    wait_for(lambda: all(each.name != "aulario request" for each in threading.enumerate()), "no abandoned request")
+
+
+def test_outcome_is_unknown_if_every_interface_hangs(token, start_relay):
+    relays = start_relay(), start_relay()
+    with aulario.connect([relay.url for relay in relays], token=token) as client:
+        client._channels._timeout_s = 2
+        for relay in relays:
+            relay.shutdown()
+        with pytest.raises(aulario.UnknownOutcome, match=f"{relays[0].url}: no response .*readyz.*{relays[1].url}"):
+            client.book("Art", faculty=1)
+
+
+def test_slow_call_stays_with_an_interface_that_responds_to_health_checks(token, start_relay):
+    first, second = start_relay("slow"), start_relay()
+    first.ready_status = 503
+    aulario.connect([first.url, second.url], token=token).close()
+    assert (first.paths, second.paths) == (["/api/client/open"], [])
+    assert set(first.gets) == {("/readyz", None)}
+
+
+@pytest.mark.usefixtures("writer")
+def test_import_that_times_out_is_repeated_at_the_same_interface(token, start_relay, term, monkeypatch):
+    first, second = start_relay(None, "hang"), start_relay()
+    with aulario.connect([first.url, second.url], token=token) as client:
+        monkeypatch.setattr(remote, "ATTEMPT_S", 1)
+        client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
+    assert second.paths == []
+
+
+@pytest.fixture
+def balanced(token, start_relay, tmp_path):
+    """Yield a client of the manual's load balancer, and the two relays behind it."""
+    tls, port = server_context(tmp_path, HOST, "127.0.0.1"), find_free_base_port(1)
+    first, second = start_relay(tls=tls), start_relay(tls=tls)
+    replacements = {
+        "10.0.0.11:9680": f"127.0.0.1:{first.server_port}",
+        "10.0.0.12:9680": f"127.0.0.1:{second.server_port}",
+        "listen 443": f"listen 127.0.0.1:{port}",
+        "/etc/nginx": str(tmp_path),
+        "/etc/ssl/certs/ca-certificates.crt": str(tmp_path / "ca.pem"),
+    }
+    process = start_nginx(tmp_path, documented_config("load-balancer.conf", replacements), None)
+    try:
+        with aulario.connect(f"https://127.0.0.1:{port}", token=token, ca=tmp_path / "ca.pem") as client:
+            yield client, first, second
+    finally:
+        process.terminate()
+        process.wait(WITHIN_S)
+
+
+@pytest.mark.usefixtures("writer")
+@pytest.mark.parametrize("statuses", [(200, 200), (503, 200), (503, 503)])
+def test_load_balancer_sends_a_long_import_to_one_machine(balanced, term, monkeypatch, statuses):
+    monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0)
+    client, first, second = balanced
+    first.ready_status, second.ready_status = statuses
+    result = client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
+    assert result.counts == {"ACCEPTED": 1}
+    unused = second if first.ready_status == 200 else first
+    assert "/api/client/import_sections" not in unused.paths
 
 
 @pytest.mark.usefixtures("writer")
