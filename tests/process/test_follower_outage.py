@@ -30,5 +30,10 @@ def test_follower_raises_only_when_every_server_is_frozen(tmp_path, kind):
                 running.kill(server["pid"], signal.SIGSTOP)
             with pytest.raises(aulario.LogUnavailable, match="no primary responded"):
                 follower.result(WITHIN_S)
+            # By now a web interface has stopped waiting for a primary, and responds to long polls as usual.
+            events = []
+            with pytest.raises(aulario.LogUnavailable, match="no primary responded"):
+                pool.submit(events.extend, client.events(follow=True)).result(WITHIN_S)
+            assert events
         with aulario.connect(running.directory) as reader:
             assert list(reader.events()) and reader.bookings() == []
