@@ -26,14 +26,14 @@ from grafana.source.panels import (
 from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
 from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, REQUESTERS, STATUS_COLORS, results
 
+_WITH_PRIMARY: Final = "and on (cluster) cluster:rsm_primaries:sum > 0"
+"""Without a primary, a recorded series can only be left from earlier."""
+
 
 def _rooms(matchers: str, by: str = "cluster, term") -> str:
-    """Count the rooms of each selected term. Terms share rooms, so a sum over terms would count them twice.
-
-    Without a primary the recorded series can only be left from earlier.
-    """
+    """Count the rooms of each selected term. Terms share rooms, so a sum over terms would count them twice."""
     rooms = f'cluster:aulario_rooms:primary{{{CLUSTER}, term=~"$term", {matchers}}}'
-    return f"sum by ({by}) ({rooms}) and on (cluster) cluster:rsm_primaries:sum > 0"
+    return f"sum by ({by}) ({rooms}) {_WITH_PRIMARY}"
 
 
 def _results_in_range(status: str | None = None) -> str:
@@ -72,9 +72,13 @@ def _throughput(title: str, label: str, legend: str, names: str | None = None, w
 
 
 def _free_rooms(kind: str, title: str) -> Panel:
-    # No thresholds: in a healthy timetable, every room may be in use at some hour.
-    query = Query(_rooms(f'kind="{kind}", state="free"'), "{{term}}")
-    description = "Rooms without any allocation, by term. A room that is used for one hour a week is not counted."
+    free = f'round(aulario_average_free_rooms{{{CLUSTER}, term=~"$term", kind="{kind}"}}, 0.1)'
+    primary = "topk by (cluster) (1, cluster_instance:rsm_epoch:primary)"
+    query = Query(f"max by (cluster, term) ({free} and on (cluster, instance) {primary}) {_WITH_PRIMARY}", "{{term}}")
+    description = (
+        "Rooms that are free on average from Monday to Friday, 08:00 to 20:00, over the term's class days. Fewer are "
+        "free at peak hours. The bookings of an overlapping term are not subtracted."
+    )
     return Panel(title, description, COUNT, (query,), kind=Kind.STATS, width=8, no_data=_NO_ROOMS)
 
 
@@ -128,9 +132,9 @@ _OVERVIEW: Final = (
         Limit(5_000, FAIR),
         no_data=_NO_FACULTY_TILE,
     ),
-    _free_rooms("classroom", "Free classrooms"),
+    _free_rooms("classroom", "Free classrooms, weekday average"),
     FIRING_ALERTS._replace(width=16),
-    _free_rooms("lab", "Free labs"),
+    _free_rooms("lab", "Free labs, weekday average"),
     _leg(
         "program",
         "Whole request",

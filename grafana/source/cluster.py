@@ -76,13 +76,14 @@ def _failover_wait(window: str) -> str:
 
 _WRITE_BUCKETS: Final = (
     f"aulario_interactive_write_seconds_bucket{{{CLUSTER}}}",
-    f'aulario_http_response_seconds_bucket{{{CLUSTER}, method=~"POST|PUT|PATCH|DELETE", status!="4xx"}}',
+    f"aulario_web_write_seconds_bucket{{{CLUSTER}}}",
 )
 """Each write once, at the scraped process that is nearest to its client. Both have the same bounds."""
 
 _WHERE_MEASURED: Final = (
     "Each write counts once: a program's at its faculty, a form or API call at the web interface, and a command's at "
-    "the primary. The rows of imports are left out. In a messenger: time to publish, at the primary."
+    "the primary. Reads, previews and the rows of imports are left out. In a messenger: time to publish, at the "
+    "primary."
 )
 
 

@@ -219,7 +219,7 @@ def serve(
     watcher = SettingsWatcher("web", directory, apply=partial(_apply_settings, config, directory, people))
     server = _WebServer(settings, hub, https, mail, watcher)
     monitoring = serve_monitoring_endpoints(
-        config, directory, interface, follower, timed_app.latencies, certificate, mail, watcher.status, people.oidc
+        config, directory, interface, follower, timed_app, certificate, mail, watcher.status, people.oidc
     )
     with monitoring, suppress(KeyboardInterrupt):
         server.run(listeners)

@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 from copy import copy
 from dataclasses import replace
 from datetime import date
+from functools import cached_property
 from urllib.parse import urlencode
 
 import pytest
@@ -177,9 +178,14 @@ class Pages(FrontEnd):
     def fall_behind(self):
         self.seen = self.writer.last_seq()
 
-    def _browse(self, path):
+    @cached_property
+    def _page(self):
         roles = () if self.role == ADMIN else (self.role, f"program:{self.role.partition(':')[2]}/*")
-        return Site(self.api.cluster).browse(path, *roles, language="en")
+        return Site(self.api.cluster).browse("/solicitudes", *roles, language="en")
+
+    def _browse(self, path):
+        self._page.goto(path)
+        return self._page
 
     def _post(self, path, **fields):
         return self._browse("/solicitudes").post(path, {name: str(value) for name, value in fields.items()})

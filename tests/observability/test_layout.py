@@ -26,7 +26,14 @@ FIRST_SCREEN = {
         "Servers",
         "Failovers",
     },
-    "allocation": {"Free classrooms", "Firing alerts", "Whole request", "Results by status", "Classrooms", "Labs"},
+    "allocation": {
+        "Free classrooms, weekday average",
+        "Firing alerts",
+        "Whole request",
+        "Results by status",
+        "Classrooms",
+        "Labs",
+    },
     "messages": {"Stores", "Firing alerts", "Publishing", "Services", "Store lag"},
 }
 

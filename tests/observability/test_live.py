@@ -127,7 +127,7 @@ def check_allocation_panels(url, replies):
     assert numbers(url, 'cluster:aulario_rooms:primary{kind="classroom", state="confirmed"}') == [allocated]
     for range_s in RANGES_S:
         assert stat(url, "cluster", "Primaries", range_s) == 1
-        assert stat(url, "allocation", "Free classrooms", range_s) == CLASSROOMS - allocated
+        assert stat(url, "allocation", "Free classrooms, weekday average", range_s) == CLASSROOMS - allocated
         assert stat(url, "allocation", "Granted", range_s) == pytest.approx(statuses["ACCEPTED"] / len(replies))
         # A graph ends at the last full step, so look at it once the current step is complete.
         bars = query(url, "allocation", "Results by status", range_s, steps_later=1)
@@ -287,5 +287,5 @@ def check_panels_without_servers(url, running, failovers_s):
         for title in ("Primaries", "Up-to-date backups"):
             assert color(find_panel("cluster", title), stat(url, "cluster", title, range_s)) == "red"
         assert stat(url, "cluster", "Processes down", range_s) >= len(running.ready["servers"])
-        assert stat(url, "allocation", "Free classrooms", range_s) is None
+        assert stat(url, "allocation", "Free classrooms, weekday average", range_s) is None
         assert failover_table(url, range_s) == failovers_s

@@ -58,7 +58,8 @@ def address(
     addressed: Any = message
     if is_operator and isinstance(message, Reserve):
         addressed = addressed._replace(by_name=True)
-    if any(attribution) or (is_operator and isinstance(message, Answer)):
+    # Even an empty attribution distinguishes an answer from a faculty process's, which the faculty times itself.
+    if any(attribution) or isinstance(message, Answer):
         addressed = addressed._replace(attribution=attribution)
     return key, addressed
 

@@ -32,6 +32,7 @@ from projections.rooms.commands import (
     NOT_ENOUGH_ROOMS,
     UNAVAILABLE,
 )
+from projections.rooms.domain.meeting_times import WORKING_HOURS
 from projections.rooms.history.latency import Measured
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.state.term import OccupancyCounts, Term
@@ -248,7 +249,7 @@ class ServerMetrics(Collector):
         yield GaugeMetricFamily("aulario_inflight", "Requests without an answer yet.", value=waiting)
         application = rooms_machine_of(self._replica)
         terms = list(application.inventory.terms.values())
-        yield self._room_gauges(terms)
+        yield from self._room_gauges(terms)
         yield _quota_usage_gauge(application, terms)
         yield GaugeMetricFamily(
             "aulario_pending_requests",
@@ -256,8 +257,8 @@ class ServerMetrics(Collector):
             value=application.inventory.holds.request_count,
         )
 
-    def _room_gauges(self, terms: list[Term]) -> GaugeMetricFamily:
-        """Count rooms by state.
+    def _room_gauges(self, terms: list[Term]) -> Iterator[Metric]:
+        """Count rooms by state, and those that are free on average.
 
         Classrooms that serve as mobile labs are also counted as held or confirmed (requirement A14).
         """
@@ -267,12 +268,20 @@ class ServerMetrics(Collector):
             "(occupied only at some times) and closed add up to all rooms; mobile counts the classrooms used as labs.",
             labels=["term", "kind", "state"],
         )
+        average_free = GaugeMetricFamily(
+            "aulario_average_free_rooms",
+            "Rooms that are free on average from Monday to Friday, 08:00 to 20:00, over a term's class days.",
+            labels=["term", "kind"],
+        )
         for term in nlargest(TERMS_SHOWN_MAX, terms, key=self._term_priority):
             classrooms, labs = _read_occupancy(term)
             for kind, occupancy in (("classroom", classrooms), ("lab", labs)):
                 for state, count in occupancy._asdict().items():
                     rooms.add_metric([term.name, kind, state], count)
-        return rooms
+                rooms_of_kind = term.catalog.labs if kind == "lab" else term.catalog.classrooms
+                occupied = term.timetable.average_occupied(rooms_of_kind, WORKING_HOURS)
+                average_free.add_metric([term.name, kind], occupancy.free + occupancy.shared - occupied)
+        yield from (rooms, average_free)
 
     def _term_priority(self, term: Term) -> tuple[bool, int, int]:
         return term.name in self._configured_terms, (term.held | term.confirmed).bit_count(), term.number

@@ -62,6 +62,7 @@ def _write_labels(request_type: RequestType, message: Any, peer: Principal | Non
     key_kind = "faculty" if peer is None else peer.kind
     if key_kind == "web":
         return operation, "web"
-    # A faculty process sends only the steps of transactions, and numbers its programs itself.
-    is_relayed = key_kind == "faculty" and request_type.command is None and not getattr(message, "by_name", False)
+    # A faculty process sends only the steps of transactions, numbers its programs itself, and attributes no answer.
+    is_direct = getattr(message, "by_name", False) or (operation == "answer" and attribution is not None)
+    is_relayed = key_kind == "faculty" and request_type.command is None and not is_direct
     return operation, "faculty" if is_relayed else "command"

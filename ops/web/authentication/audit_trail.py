@@ -16,6 +16,7 @@ from ops.cluster.sign_in_codes import (
     web_directory,
 )
 from ops.web.authentication.user import SignedInUser
+from ops.web.response_times import mark_request_as_write
 
 
 class AuditTrail:
@@ -25,6 +26,7 @@ class AuditTrail:
 
     def record(self, person: SignedInUser, act: str, **details: Any) -> None:
         """Append an action to the audit trail. Raises OSError, unless the cluster's log records who acted."""
+        mark_request_as_write()  # every change passes through here, and no read or preview does
         entry = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
             "who": person.audit_name,

@@ -195,3 +195,8 @@ def _split_weeks(weeks: Weeks) -> Iterator[Weeks]:
 
 NEVER: Final = Times()
 ALWAYS: Final = Times.of(())
+
+
+def named_weeks(weeks: Weeks) -> Weeks:
+    """Return the weeks that a set names. One that reaches the last possible week names its exceptions."""
+    return weeks if weeks <= ALL_WEEKS >> 1 else ALL_WEEKS ^ weeks

@@ -5,24 +5,22 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from fractions import Fraction
-from typing import Final, NamedTuple, TypeVar
+from typing import NamedTuple, TypeVar
 
 from projections.rooms.domain.catalog import Room, positions_in
 from projections.rooms.domain.meeting_times import (
     DAYS,
     SLOT_MINUTES,
     SLOTS_A_DAY,
+    WORKING_HOURS,
     Hours,
-    parse_meeting_times,
     slots_in_common,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, Times
+from projections.rooms.domain.periods import ALWAYS, Times, named_weeks
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants
-
-WORKING_HOURS: Final = parse_meeting_times(f"{day} 08:00-20:00" for day in DAYS[:5])
 
 _Key = TypeVar("_Key", bound=Hashable)
 
@@ -149,8 +147,7 @@ class _Proration:
                 if booking.revision_seqs or booking.requirements.schedule:
                     placement_times.append(booking.times_in(position))
         for times in (*placement_times, *self._closures.values()):
-            # A set that reaches the last possible week means "all weeks except", and names those exceptions.
-            week_masks += [weeks if weeks <= ALL_WEEKS >> 1 else ALL_WEEKS ^ weeks for _, _, weeks in times.spans]
+            week_masks += [named_weeks(weeks) for _, _, weeks in times.spans]
         self._term_days = self._class_days = ((1 << max((1, *map(int.bit_length, week_masks)))) - 1,) * len(DAYS)
 
     def minutes(self, times: Times, *, class_days_only: bool = False) -> int:

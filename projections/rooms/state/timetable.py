@@ -11,6 +11,7 @@ from operator import or_
 from es.codec import Plain
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.meeting_times import (
+    DAYS,
     SLOTS_A_DAY,
     SLOTS_A_WEEK,
     Hours,
@@ -18,9 +19,10 @@ from projections.rooms.domain.meeting_times import (
     each_week,
     has_weeks_per_meeting,
     meetings,
+    slots_in_common,
     weeks_in,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, Span, Times
+from projections.rooms.domain.periods import ALL_WEEKS, Span, Times, named_weeks
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
 
@@ -151,6 +153,29 @@ class Timetable:
             for interval in _intervals_during((start, end), self._boundaries):
                 occupied_rooms |= weekly.get(interval, 0)
         return occupied_rooms
+
+    def average_occupied(self, rooms: int, hours: Hours) -> float:
+        """Return how many of `rooms` are occupied on average during `hours` of the class days.
+
+        A term without dates ends with the last week that an entry names. Another thread may change the timetable.
+        """
+        room_slots: defaultdict[tuple[int, Weeks], int] = defaultdict(int)
+        rooms_by_week = self._rooms_by_week.copy()
+        for start, end in pairwise(positions_in(self._boundaries)):
+            day, slot_count = start // SLOTS_A_DAY, slots_in_common((start, end), hours)
+            indexed = [(week or ALL_WEEKS, by_interval.get(start, 0)) for week, by_interval in rooms_by_week.items()]
+            for weeks, occupied_rooms in (*indexed, *self._dated_rooms.get(start, {}).copy().items()):
+                if occupied_rooms:
+                    room_slots[day, weeks] += slot_count * (occupied_rooms & rooms).bit_count()
+
+        if self.calendar is None:
+            last_week = max((named_weeks(weeks).bit_length() for _, weeks in room_slots), default=0) or 1
+            class_days = ((1 << last_week) - 1,) * len(DAYS)
+        else:
+            class_days = self.calendar.class_days
+        occupied = sum(count * (weeks & class_days[day]).bit_count() for (day, weeks), count in room_slots.items())
+        total = sum((end - start) * class_days[start // SLOTS_A_DAY].bit_count() for start, end in meetings(hours))
+        return occupied / total if total else 0.0
 
     def take_during(self, rooms: int, times: Times) -> None:
         """Add a placement or a closure, asserting that none of its rooms is occupied at these times."""

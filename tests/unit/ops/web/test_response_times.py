@@ -14,7 +14,7 @@ def test_labels_are_patterns(tmp_path):
         site.get(path, 404)
 
     def scrape():
-        [family] = site.app.latencies.collect()
+        family, _writes = site.app.collect()
         return {sample.labels["route"]: sample.value for sample in family.samples if sample.name.endswith("_count")}
 
     assert scrape() == {"/solicitudes/{number:int}": 2, "other": 1}

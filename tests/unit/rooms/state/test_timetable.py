@@ -61,3 +61,20 @@ def test_free_rooms_and_saved_slots_match_a_set_of_slots(seed):
             timetable.vacate_rooms(*bookings.pop(random.randrange(len(bookings))))
     assert refused_count
     assert timetable.to_plain(1) == expected_plain(bookings)
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_average_occupancy_matches_a_set_of_slots(seed):
+    random, timetable, occupied = Random(seed), Timetable(), set()
+    for _ in range(60):
+        hours, room = random_hours(random), 1 << random.randrange(ROOM_COUNT)
+        cells = {(room, *cell) for cell in cells_of(hours)}
+        if occupied.isdisjoint(cells):
+            occupied |= cells
+            if random.random() < 0.5:
+                timetable.take(room, hours)
+            else:
+                timetable.take_during(room, Times.of(hours))
+    rooms, window = 0b10111, (5, 25, SLOTS_A_DAY, SLOTS_A_DAY + 10)
+    count = sum(1 for room, _, slot in occupied if room & rooms and slot in slots(window))
+    assert timetable.average_occupied(rooms, window) == pytest.approx(count / len(cells_of(window)))
