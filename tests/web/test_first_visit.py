@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from tests.api.client import Api
+from tests.api.writing import Writer
 from tests.web.client import Upload
 from tests.web.in_process import in_process_cluster
 from tests.web.site import Site
@@ -57,3 +59,16 @@ def test_unused_initial_term_is_not_listed_after_another_is_chosen(tmp_path):
         assert cluster.config.term in site.browse("/periodos").texts("#terms a")
         site.run("term", "use", "next")
         assert cluster.config.term not in site.browse("/periodos").texts("#terms a")
+
+
+def test_initial_term_can_be_named_after_another_is_chosen(tmp_path):
+    with in_process_cluster(tmp_path) as cluster:
+        site, term = Site(cluster), cluster.config.term
+        site.run("term", "use", "next")
+        site.run("term", "rules", term)
+        assert site.rows("room", "list", "--term", term, "--when", "Mo 8-10")
+        for path in ("/hoy", "/aulas", "/solicitudes", "/periodos/reglas", "/periodos/fechas"):
+            assert site.browse(f"{path}?periodo={term}").response.status == 200, path
+        assert site.browse(f"/pedir?periodo={term}").value("#periodo") == term
+        reply = Writer(Api(cluster), term).send_list([{"faculty": 1, "program": "Botany", "hours": "Tu 8-10"}])
+        assert reply["counts"] == {"ACCEPTED": 1}

@@ -355,8 +355,8 @@ class ClusterConfig:
 
     @property
     def configured_terms(self) -> tuple[str, ...]:
-        """The terms that are known even before they are opened: the current term, followed by `terms`."""
-        return self.current_term, *(self.terms or ())
+        """The terms that are known even before they are opened: the current term, followed by `term` and `terms`."""
+        return self.current_term, self.term, *(self.terms or ())
 
     def set_logged_settings(self, settings: LoggedSettings) -> None:
         """Replace `logged` in place, because it changes while a cluster runs and every holder must see that."""

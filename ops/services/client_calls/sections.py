@@ -37,7 +37,7 @@ class ImportCall(msgspec.Struct):
 
 def check_term(config: ClusterConfig, term: str, history: RequestHistory) -> None:
     """Raise NotFound unless the term is opened or configured. Otherwise a typo would book a whole list."""
-    if term not in (*history.terms, config.term, *config.configured_terms):
+    if term not in (*history.terms, *config.configured_terms):
         raise NotFound("term", "invalid_input.no_term", {"term": term})
 
 

@@ -71,7 +71,7 @@ class ApiContext:
         """Return an opened or configured term, by default the current one. Raises a 404."""
         if term_name is None:
             return self.room_maps.default_term
-        if term_name not in self.room_maps.terms():
+        if not self.room_maps.has_term(term_name):
             raise not_found_error("term", term_name)
         return term_name
 

@@ -171,9 +171,14 @@ class RoomMapBuilder:
         """Return the parts of a joined room, or nothing for any other name."""
         return next((candidate.parts for candidate in self.catalog(term).current_rooms if candidate.id == room), ())
 
-    def terms(self) -> Sequence[str]:
-        """Return the names of all terms, newest last."""
-        return list(dict.fromkeys((*self._follower.history.terms, *reversed(self._config.configured_terms))))
+    def has_term(self, term: str) -> bool:
+        return term in self._follower.history.terms or term in self._config.configured_terms
+
+    def terms(self, selected: str | None = None) -> Sequence[str]:
+        """Return the terms to offer, newest last. An unused initial term is offered only if current or `selected`."""
+        offered = (selected, self._config.current_term, *(self._config.terms or ()))
+        configured = [term for term in reversed(self._config.configured_terms) if term in offered]
+        return list(dict.fromkeys((*self._follower.history.terms, *configured)))
 
     def calendar(self, term: str) -> TermCalendar | None:
         """Return a term's dates, or None if it has none."""
@@ -181,7 +186,7 @@ class RoomMapBuilder:
 
     def get_room_map(self, term: str, seq: int | None = None, hours: Hours = ()) -> RoomMap:
         """Return a term's room map, from today or as of event `seq`, for all week or for `hours`. Raises KeyError."""
-        if term not in self._follower.history.terms and term not in self._config.configured_terms:
+        if not self.has_term(term):
             raise KeyError(term)
         self._displayed_terms.add(term)
         return self._cached_room_map(

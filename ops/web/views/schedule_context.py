@@ -128,7 +128,7 @@ def requested_term(
             if candidate not in hidden_terms:
                 return candidate
         raise HTTPException(404, translations_for(request)("schedule.not_published"))
-    if term not in map_builder.terms() or term in hidden_terms:
+    if not map_builder.has_term(term) or term in hidden_terms:
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     calendar = map_builder.calendar(term)
     if day is None or calendar is None or day in calendar:

@@ -41,9 +41,8 @@ def read_calendar(cluster: ClusterOptions, history: RequestHistory, term: str | 
     """
     config = find_config_for_log(cluster)
     term_calendars = {} if config is None else configured_calendars(config)
-    upcoming_terms = () if config is None else (*(config.terms or ()), *term_calendars)
+    upcoming_terms = () if config is None else (*config.configured_terms, *term_calendars)
     term_name = default_term(cluster, history) if term is None else term
-    current_term = history.directory.current_term or (config and config.term)
-    if term_name not in (*upcoming_terms, current_term):
+    if term_name not in (*upcoming_terms, history.directory.current_term):
         require_term(term_name, history.terms)
     return find_term_calendar(history, term_name, term_calendars)

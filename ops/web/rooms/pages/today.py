@@ -60,7 +60,7 @@ def build_routes(
         except InvalidDates:
             raise HTTPException(400, translate("today.bad_date", text=params["fecha"][:20])) from None
         term = params.get("periodo") or current_term(history, day or now.date(), map_builder.default_term)
-        if term not in map_builder.terms():
+        if not map_builder.has_term(term):
             raise HTTPException(404, translate("rooms.no_term", term=term))
         frame = get_site_context(request).hub.current_cursor if REFRESH_HEADER in request.headers else None
         quarter = now.hour * 60 + now.minute // 15 * 15  # an exact time would defeat the cache
@@ -93,7 +93,7 @@ def build_routes(
             page_number=number,
             page_rows=PAGE_ROWS,
             link=partial(_current_url_with, request),
-            terms=map_builder.terms(),
+            terms=map_builder.terms(overview.term),
             before=_offset_date_within_term(overview, day.day, -1),
             after=_offset_date_within_term(overview, day.day, 1),
             buildings=day.buildings if params.get("edificios") else day.buildings[:BUILDINGS_SHOWN],

@@ -135,7 +135,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
 def require_term(request: Request, map_builder: RoomMapBuilder) -> str:
     """Return the term in the query string. Raises a 404 unless it exists."""
     term = request.query_params.get("periodo", map_builder.default_term)
-    if term not in map_builder.terms():
+    if not map_builder.has_term(term):
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     return term
 

@@ -38,6 +38,7 @@ from projections.rooms.domain.term_rules import (
     DAYS_AHEAD,
     LONGEST_HOURS,
     NOTICE_HOURS,
+    OPEN_TO,
     PENDING_MAX,
     TermRules,
 )
@@ -79,11 +80,15 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         term = require_term(request, map_builder)
         form, translate = await read_form(request), translations_for(request)
         values = {name: clean_text(str(form.get(name, ""))) for name in (*TermRules._fields, "status", "shown_status")}
-        if values["status"] not in STATUSES:
-            raise HTTPException(400)
         fields, errors = _parse_form(values, translate)
-        # Someone else may have changed the status since the form was shown.
-        new_status = None if values["status"] == values["shown_status"] else values["status"]
+        if values["status"] in STATUSES:
+            # Someone else may have changed the status since the form was shown.
+            new_status = None if values["status"] == values["shown_status"] else values["status"]
+        elif not values["status"] and values["open_to"] in OPEN_TO:  # the form of 0.5.0
+            new_status = None
+            fields |= {"open_to": values["open_to"], "published": {"yes": True, "no": False}.get(values["published"])}
+        else:
+            raise HTTPException(400)
         action = PageAction(request, "set term rules", term=term)
         plan = plan_rules(action.person.actor, term, fields, new_status)
         for error in find_rule_errors(plan.command, map_builder.catalog(term)):

@@ -240,7 +240,7 @@ def build_routes(
     async def set_current_term(request: Request) -> Response:
         form = await read_form(request)
         name = str(form.get("periodo", ""))
-        if name not in map_builder.terms():
+        if not map_builder.has_term(name):
             raise HTTPException(404, translations_for(request)("rooms.no_term", term=name))
         action = PageAction(request, "chose the current term", term=name)
         try:

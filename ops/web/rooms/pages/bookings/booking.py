@@ -56,7 +56,7 @@ def build_routes(
     def select_term(request: Request, values: Mapping[str, str]) -> str:
         """Return the stated term, unless it lacks the date and another open term has it."""
         day, stated = parse_date_or_none(values["fecha"]), values["periodo"]
-        candidates = [stated] if stated in map_builder.terms() else []
+        candidates = [stated] if map_builder.has_term(stated) else []
         candidates += map_builder.terms_for_date(day or today())
         if is_requester(request):
             candidates = [term for term in (*candidates, *history.terms) if takes_requests(request, term)]

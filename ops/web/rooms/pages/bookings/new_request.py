@@ -79,7 +79,7 @@ def build_routes(
     """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     def selected_term(values: Mapping[str, str]) -> str:
-        return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.default_term
+        return values["periodo"] if map_builder.has_term(values["periodo"]) else map_builder.default_term
 
     def parse_time_input(values: Mapping[str, str], translate: Translations) -> TimeInput:
         calendar = map_builder.calendar(selected_term(values))
@@ -122,7 +122,9 @@ def build_routes(
         values = _read_form_values(params)
         term = selected_term(values)
         terms = [
-            name for name in map_builder.terms() if name not in history.terms or history.terms[name].closed_seq is None
+            name
+            for name in map_builder.terms(term)
+            if name not in history.terms or history.terms[name].closed_seq is None
         ]
         faculties = bookable_faculties(person, config, history)
         translate, time_input = translations_for(request), parse_time_input(values, translations_for(request))

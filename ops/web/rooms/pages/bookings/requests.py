@@ -84,7 +84,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             rows=[request_list_row(history, booking, translate) for booking in visible],
             filters=filters,
             faculties=faculties,
-            terms=map_builder.terms(),
+            terms=map_builder.terms(filters["periodo"]),
             results=RESULTS,
             is_filtered=any(filters.values()),
             changeable={booking.number for booking in visible if may_amend_request(current_user(request), booking)},

@@ -162,7 +162,7 @@ def build_routes(
             raise HTTPException(403)
         room_map = (
             map_builder.get_room_map(str(form.get("periodo", "")))
-            if str(form.get("periodo", "")) in map_builder.terms()
+            if map_builder.has_term(str(form.get("periodo", "")))
             else None
         )
         reason, action_name = clean_text(str(form.get("motivo", ""))), str(form.get("accion", ""))

@@ -149,7 +149,7 @@ def render_day_page(
         all_features=sorted(
             {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
         ),
-        terms=map_builder.terms(),
+        terms=map_builder.terms(schedule.term),
         steps=() if audience.is_public else first_steps(current_user(request), history, map_builder, schedule.term),
     )
 

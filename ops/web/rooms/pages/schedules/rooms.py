@@ -135,7 +135,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
             search=search,
             summary=free_rooms_headline(matching_rooms, translate),
             counts=matching_rooms.count_by_state(),
-            terms=map_builder.terms(),
+            terms=map_builder.terms(room_map.term),
             unclear=parse_times_input(search.when, room_map.calendar, translate).problem,
             term=term_query_prefix(room_map, map_builder),
             closures=closures_in_words(room_map.partial_closures(), translate),

@@ -116,7 +116,12 @@ class _ImportPages:
         } | values
         faculties = self._faculty_choices(request)
         return render_template(
-            request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
+            request,
+            "rooms/wishes.html",
+            status,
+            faculties=faculties,
+            terms=self._map_builder.terms(str(values["term"])),
+            **values,
         )
 
     async def handle_upload(self, request: Request) -> Response:
@@ -125,7 +130,7 @@ class _ImportPages:
         fields, translate = await read_form(request, accepts_file=True), translations_for(request)
         file = await self.chooser.read_uploaded_file(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
-        term = term if term in self._map_builder.terms() else self._map_builder.default_term
+        term = term if self._map_builder.has_term(term) else self._map_builder.default_term
         if file is None:
             return await self.show_upload_form(request, 400, error=translate("lists.no_file"))
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
