@@ -42,6 +42,10 @@ class OperationError(Exception):
         return type(self), (str(self), self.kind)  # pickled when a child process sends it to its parent
 
 
+class PrimaryUnreachable(OperationError):
+    """No server accepts requests. A command adds the diagnosis to the message."""
+
+
 class ChildTerminated(Exception):
     """A child process was terminated from outside. `exit_code` is the status that a shell would report."""
 

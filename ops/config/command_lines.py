@@ -28,15 +28,3 @@ def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> 
     if any(text.startswith("-") for text in texts):
         return " ".join(["aulario", verb, *present_options, "--", *quoted_arguments])
     return " ".join(["aulario", verb, *quoted_arguments, *present_options])
-
-
-def unreachable_cluster_advice(cluster_option: str) -> tuple[str, ...]:
-    """Return the lines that suggest how to start or diagnose an unreachable cluster."""
-    up_option = cluster_option if cluster_option.startswith("--dir") else "--dir DIRECTORY"  # `up` has no --config
-    return (
-        "To start the whole cluster, run:",
-        f"  aulario up {up_option}",
-        "To see which processes are missing, and which keys are allowed, run:",
-        f"  aulario status {cluster_option}",
-        f"  aulario keys list {cluster_option}",
-    )

@@ -20,7 +20,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -45,6 +45,7 @@ from nodes.config.cluster import (
 )
 from nodes.config.file import load, render_toml
 from nodes.config.jetstream import JetStreamConfig
+from ops.config.command_lines import pasteable_option
 from ops.config.machine_zone import machine_zone
 from ops.config.sample_faculties import sample_faculty_names
 
@@ -106,8 +107,23 @@ def load_next_start_config(directory: Path) -> ClusterConfig:
     """Return the configuration for the next start: the file, overridden by the environment. Raise ConfigError."""
     path = config_path(directory)
     if not _path_exists(path):
-        raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing")
+        raise missing_cluster_error(directory)
     return load(path, os.environ, {}, names=sample_faculty_names())
+
+
+def find_enclosing_cluster() -> Path | None:
+    """Return the cluster directory that is or contains the working directory, or None."""
+    with suppress(OSError):  # the working directory may be deleted, or a parent unreadable
+        return next((path for path in (Path.cwd(), *Path.cwd().parents) if config_path(path).exists()), None)
+    return None
+
+
+def missing_cluster_error(directory: Path, remedy: str = "") -> ConfigError:
+    """Return the error for a directory without a cluster. Inside a cluster, the right `--dir` replaces `remedy`."""
+    if enclosing := find_enclosing_cluster():
+        remedy = f"for the cluster of the working directory, pass {pasteable_option('--dir', enclosing)}"
+    problem = f"there is no cluster in {directory}: aulario.toml is missing"
+    return ConfigError("", f"{problem}; {remedy}" if remedy else problem)
 
 
 def _path_exists(path: Path) -> bool:

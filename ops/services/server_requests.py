@@ -25,7 +25,7 @@ from nodes.rooms.wire.schema import (
     Res,
     TermRequest,
 )
-from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError
+from ops.errors import REFUSED, UNREACHABLE, ErrorKind, OperationError, PrimaryUnreachable
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, CorrectPlacements, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.limits import HOLD_MS_MAX
@@ -43,10 +43,10 @@ def send_directory_change(config: ClusterConfig, change: DirectoryChange, operat
 
 
 def refusal_error(purpose: str, refusal: Res) -> OperationError:
-    """Return the error "could not `purpose`", with the next command if a process is missing."""
+    """Return the error "could not `purpose`", with the reason for the refusal."""
     message = f"could not {purpose}: {refusal.reason or refusal.status}"
     if refusal.code in (NOT_REACHED, NOT_ACTIVE):
-        message += ". Start the cluster with aulario up, or see which process is missing with aulario status"
+        return PrimaryUnreachable(message, exit_status_of(refusal))
     return OperationError(message, exit_status_of(refusal))
 
 

@@ -1,6 +1,6 @@
-"""Find the causes of a cluster's faults, for `aulario status` and the system page.
+"""Find the causes of a cluster's faults, for `aulario status`, failed commands and the system page.
 
-`observations` collects the facts. Everything else is pure: `verdict.diagnose` applies its table of causes, which are
-defined in `process_causes`, `mismatch_causes` and `replication_causes`. Their texts are in
+`live_status` and `observations` collect the facts. Everything else is pure: `verdict.diagnose` applies its table of
+causes, which are defined in `process_causes`, `mismatch_causes` and `replication_causes`. Their texts are in
 `ops/data/diagnosis.LANGUAGE.toml`.
 """

@@ -117,6 +117,12 @@ def why_not_ready(status: Mapping[str, Any]) -> str | None:
     return None
 
 
+def awaited_unused_faculties(status: Mapping[str, Any]) -> list[int]:
+    """Return the ids of the faculties that were never started, if `status --wait` waits for nothing else."""
+    status, unused_faculties = _without_unused_faculties(status)
+    return [] if why_not_ready(status) else [faculty["id"] for faculty in unused_faculties]
+
+
 def _without_unused_faculties(status: Mapping[str, Any]) -> tuple[Plain, list[Plain]]:
     """Set apart the faculties that were never started. The verdict ignores them, but `--wait` waits for them."""
     used, unused = [], []

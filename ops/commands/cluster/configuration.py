@@ -14,7 +14,7 @@ import click
 from click.core import ParameterSource
 
 from es.limits import MEMBERS_MAX
-from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
+from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig
 from nodes.config.file import has_no_settings, render_toml, unused_profile_warning
 from nodes.config.web_interfaces import HTTPS_PORT, web_interfaces
 from ops.cluster.status_polling import urls_by_process_name
@@ -31,6 +31,7 @@ from ops.config.directory import (
     load_next_start_config,
     load_running_config,
     lock_cluster_directory,
+    missing_cluster_error,
     prepare_cluster,
 )
 from ops.config.machines import list_machines, machine_of_directory
@@ -176,7 +177,7 @@ def _init_server(directory: Path, name: str) -> None:
 
     if not config_path(directory).exists():
         remedy = "copy it there from another machine of the cluster, or omit --only to create a new cluster"
-        raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
+        raise missing_cluster_error(directory, remedy)
     config = load_next_start_config(directory)
     server = config.server(name)
     exists = has_log(server.data)

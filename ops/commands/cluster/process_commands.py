@@ -9,14 +9,14 @@ from typing import Any
 
 import click
 
-from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig, ConfigError
+from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig
 from nodes.config.file import unused_profile_warning
 from nodes.process import logs
 from nodes.process.service import ignore_hangup_without_terminal
 from ops.commands.terminal.options import process_options
 from ops.config.cluster_options import load_configuration
 from ops.config.command_lines import format_cluster_flag, pasteable_option
-from ops.config.directory import config_path, is_cluster_directory, is_run_by_up
+from ops.config.directory import config_path, is_cluster_directory, is_run_by_up, missing_cluster_error
 from ops.config.machines import check_reachable_address, list_machines, machine_of_directory
 from ops.config.settings_watcher import SettingsWatcher
 
@@ -33,7 +33,7 @@ def initialize_process(role: str, node: str, options: dict[str, Any]) -> Cluster
     directory = options["directory"].absolute()
     if options["config_file"] is None and not is_cluster_directory(directory):
         remedy = f"check --dir, or create one with `aulario init {pasteable_option('--dir', options['directory'])}`"
-        raise ConfigError("", f"there is no cluster in {directory}: aulario.toml is missing; {remedy}")
+        raise missing_cluster_error(directory, remedy)
     config = load_configuration(options["directory"], options["config_file"])
     if options["config_file"] is None and (machine := machine_of_directory(directory, config)):
         check_reachable_address(machine)

@@ -4,33 +4,26 @@ from __future__ import annotations
 
 import time
 from collections.abc import Container, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
-from es.log.directory_lock import lock_holder_pid
-from nodes.config.cluster import ClusterConfig
-from ops.cluster.diagnosis.observations import observe_locally
-from ops.cluster.diagnosis.verdict import Diagnosis, diagnose, why_not_ready
+from ops.cluster.diagnosis.live_status import observe_cluster
+from ops.cluster.diagnosis.verdict import Diagnosis, awaited_unused_faculties, diagnose, why_not_ready
 from ops.cluster.digest_status import compare_state_digests
 from ops.cluster.status_polling import (
     connected_processes,
-    fetch_cluster_status,
     process_entries,
     process_label,
     should_be_running,
 )
-from ops.cluster.status_web import fetch_web_statuses
 from ops.commands.terminal.abbreviations import short_hash
 from ops.commands.terminal.options import config_option, directory_option
 from ops.commands.terminal.output import output_option, print_json, print_rows, print_table
 from ops.commands.terminal.wrapping import echo
-from ops.config.cluster_options import load_configuration
-from ops.config.command_lines import format_cluster_flag
-from ops.config.directory import load_running_config, read_process_ids
+from ops.config.cluster_options import ClusterOptions
+from ops.config.command_lines import pasteable_command
 from ops.errors import UNREACHABLE, OperationError
 from ops.text.output_formats import CSV, JSON, TABLE
 
@@ -88,23 +81,21 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
       aulario status --dir cluster --wait
       aulario status --dir cluster -o json
     """
-    config = load_configuration(directory, config_file)
-    cluster_directory = directory.absolute() if config_file is None else None
-    cluster_option = format_cluster_flag(directory, config_file)
+    cluster = ClusterOptions(directory, config_file).with_cached_configuration()
     until_s = time.monotonic() + (wait_s or 0)
+    has_explained_wait = False
     while True:
-        cluster_status = _fetch_status_with_web(config, cluster_directory)
-        cluster_status |= observe_locally(config, cluster_directory, cluster_option)
+        cluster_status = observe_cluster(cluster)
         unready_reason = wait_s and why_not_ready(cluster_status)
         if not unready_reason or time.monotonic() >= until_s:
             break
+        if not has_explained_wait and (ids := awaited_unused_faculties(cluster_status)):
+            command = pasteable_command("faculty", ids, cluster.cluster_flag)
+            echo(f"waiting only for faculties that have never started; run `{command}`, or omit --wait", err=True)
+            has_explained_wait = True
         time.sleep(POLL_S)
     processes = process_entries(cluster_status)
     connected = connected_processes(cluster_status)
-    for process in processes:
-        if not process["alive"] and "data" in process:
-            # Other commands take the lock too, such as log verification.
-            process["pid"] = _pid_if_running(lock_holder_pid(Path(process["data"])), process_label(process))
     diagnosis = diagnose(cluster_status)
     if output == JSON:
         state_digests = compare_state_digests(cluster_status["servers"])
@@ -122,19 +113,6 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         raise OperationError(f"no process of the cluster {location} answers", UNREACHABLE)
     if unready_reason:
         raise OperationError(f"not ready within {wait_s} s: {unready_reason}", UNREACHABLE)
-
-
-def _fetch_status_with_web(config: ClusterConfig, directory: Path | None) -> dict[str, Any]:
-    web_pid = None
-    if directory is not None and load_running_config(directory) is not None:
-        web_pid = read_process_ids(directory).get("web")
-    with ThreadPoolExecutor(1) as pool:  # so that a lost machine costs only one timeout
-        web_interfaces = pool.submit(fetch_web_statuses, config, was_started=web_pid is not None)
-        cluster_status = {**fetch_cluster_status(config), "web_interfaces": web_interfaces.result()}
-    for interface in cluster_status["web_interfaces"]:
-        if not interface["alive"] and config.server(interface["name"]).data.exists():
-            interface["pid"] = _pid_if_running(web_pid, "web")  # it holds no lock that would identify it
-    return cluster_status
 
 
 def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
@@ -161,14 +139,6 @@ def _print_causes(diagnosis: Diagnosis, *, verbose: bool) -> None:
     if verbose:
         for symptom in diagnosis.symptoms:
             echo(f"symptom: {symptom}", err=True)
-
-
-def _pid_if_running(pid: int | None, name: str) -> int | None:
-    """Return `pid` if its command line shows the process `name`, such as `server-a`, and this user can see it."""
-    with suppress(OSError):
-        arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
-        return pid if name in arguments or {*name.split("-", 1)} <= {*arguments} else None
-    return None
 
 
 def _process_state(process: Mapping[str, Any], connected: Container[str]) -> str:

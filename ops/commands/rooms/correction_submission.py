@@ -134,7 +134,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
         rejected_requests = requests_rejected_by(history, seq) if is_closure and seq else ()
         return _build_reply_details(draft, effects, rejected_requests, sender.output)
 
-    options = ReplyOptions(draft.retry_command, sender.cluster.cluster_flag, sender.output)
+    options = ReplyOptions(draft.retry_command, sender.cluster, sender.output)
     config = sender.cluster.load_configuration()
     send_and_print_reply(
         config,

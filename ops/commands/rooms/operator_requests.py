@@ -34,13 +34,14 @@ from nodes.rooms.wire.schema import (
     fields_of,
 )
 from nodes.transport.authorization import REQUESTS
+from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.cluster.keys import parse_principal
 from ops.commands.terminal.exit_codes import INTERRUPTED, OK
 from ops.commands.terminal.options import require_valid_name
 from ops.commands.terminal.output import format_receipt, print_json
 from ops.commands.terminal.streams import report_outcome_if_stdout_fails
 from ops.commands.terminal.wrapping import echo, terminal_width
-from ops.config.command_lines import unreachable_cluster_advice
+from ops.config.cluster_options import ClusterOptions
 from ops.services.server_requests import exit_status_of, ignored_start_date_warning
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON
@@ -68,10 +69,10 @@ def principal_retry_option(principal: Principal) -> str:
 
 
 class ReplyOptions(NamedTuple):
-    """How to print a reply: the command that retries the request, the `--dir` or `--config` option, and the format."""
+    """How to print a reply: the command that retries the request, the cluster, and the format."""
 
     retry_command: str
-    cluster_option: str
+    cluster: ClusterOptions
     output: str
 
 
@@ -205,10 +206,10 @@ def _reply_lines(
     if answer.status == UNKNOWN:
         yield f"The command may have succeeded. It is safe to retry:\n  {options.retry_command}"
     if answer.code in (NOT_REACHED, NOT_ACTIVE):
-        yield from unreachable_cluster_advice(options.cluster_option)
+        yield from unreachable_cluster_advice(options.cluster)
     if answer.code == NOT_LET_IN:
         yield "Allow this public key on the servers' machines (aulario keys allow). To find the key file, run:"
-        yield f"  aulario keys list {options.cluster_option}"
+        yield f"  aulario keys list {options.cluster.cluster_flag}"
 
 
 def _is_more_than_plain_move(request: _Request) -> bool:

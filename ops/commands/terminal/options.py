@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Mapping
 from functools import update_wrapper
@@ -12,8 +13,10 @@ import click
 from click.core import ParameterSource
 
 from es.name_validation import TEXT_CHARS_MAX, find_name_error, normalize_nfc
+from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.config.cluster_options import ClusterOptions
-from ops.errors import REFUSED, UNREACHABLE, ChildTerminated, OperationError, classify_error
+from ops.config.directory import find_enclosing_cluster
+from ops.errors import REFUSED, UNREACHABLE, ChildTerminated, OperationError, PrimaryUnreachable, classify_error
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -48,6 +51,14 @@ class _NameType(click.types.StringParamType):
         return normalize_nfc(super().convert(value, param, ctx))
 
 
+def _find_default_directory(context: click.Context, _: click.Parameter, directory: Path) -> Path:
+    """Let the default `--dir` also work inside that directory, where `up` would otherwise create a second cluster."""
+    if context.get_parameter_source("directory") != ParameterSource.DEFAULT or os.path.lexists(directory):
+        return directory
+    enclosing = find_enclosing_cluster()
+    return enclosing if enclosing and enclosing.name == directory.name else directory
+
+
 NAME = _NameType()
 DIRECTORY = _NonEmptyPath(file_okay=False, path_type=Path)
 FILE = _NonEmptyPath(dir_okay=False, path_type=Path)
@@ -59,6 +70,7 @@ directory_option = click.option(
     type=DIRECTORY,
     default=Path("cluster"),
     envvar="AULARIO_DIR",
+    callback=_find_default_directory,
     show_default=True,
     help="The cluster's directory.",
 )
@@ -119,7 +131,11 @@ def cluster_options(command: Command) -> Command:
     def call_with_cluster(
         *arguments: Any, directory: Path, config_file: Path | None, data_dir: Path | None = None, **options: Any
     ) -> Any:
-        return command(*arguments, cluster=ClusterOptions(directory, config_file, data_dir), **options)
+        cluster = ClusterOptions(directory, config_file, data_dir)
+        try:
+            return command(*arguments, cluster=cluster, **options)
+        except PrimaryUnreachable as error:
+            raise OperationError("\n".join((str(error), *unreachable_cluster_advice(cluster))), error.kind) from None
 
     wrapper: Any = update_wrapper(call_with_cluster, command)
     return directory_option(config_option(wrapper))  # type: ignore[no-any-return]

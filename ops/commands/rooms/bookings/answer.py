@@ -12,6 +12,7 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR, Principal
 from nodes.rooms.wire.schema import Res
+from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.cluster.keys import parse_principal
 from ops.commands.log.command_log import local_log
 from ops.commands.terminal.exit_codes import OK
@@ -19,7 +20,7 @@ from ops.commands.terminal.options import NAME, cluster_options
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
-from ops.config.command_lines import pasteable_command, unreachable_cluster_advice
+from ops.config.command_lines import pasteable_command
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings import room_requests
 from ops.services.bookings.room_requests import AnswerResult, InvalidAnswer, PlannedAnswer, plan_answer, send_answers
@@ -115,7 +116,7 @@ def _answer(
     print_rows(rows, COLUMNS, output)
     if any(result.outcome == room_requests.UNKNOWN for result in results):
         echo(
-            "\n".join(("It is safe to repeat the command.", *unreachable_cluster_advice(cluster.cluster_flag))),
+            "\n".join(("It is safe to repeat the command.", *unreachable_cluster_advice(cluster))),
             err=True,
         )
         raise click.exceptions.Exit(UNREACHABLE)

@@ -95,9 +95,7 @@ def dismiss(
         {"dismissed": {"faculty_id": denial.faculty_id, "transaction_id": denial.transaction_id}},
         [printable_text(f"dismissed    {denial.name}")],
     )
-    send_and_print_reply(
-        config, message, principal, ReplyOptions(retry_command, cluster.cluster_flag, output), lambda _: details
-    )
+    send_and_print_reply(config, message, principal, ReplyOptions(retry_command, cluster, output), lambda _: details)
 
 
 def _matching_denials(history: RequestHistory, text: str, faculty_id: int | None) -> list[_Denial]:

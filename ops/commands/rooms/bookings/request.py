@@ -22,6 +22,7 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.clients.program_client import NOT_LET_IN, random_request
 from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.schema import NOT_ACTIVE, UNKNOWN, ProgramRequest, Res, fields_of
+from ops.cluster.outage_advice import unreachable_cluster_advice
 from ops.commands.log.command_log import local_log
 from ops.commands.rooms.bookings.request_aliases import RequestCommand
 from ops.commands.rooms.bookings.request_prompts import resolve_mistake_warning
@@ -40,7 +41,7 @@ from ops.commands.terminal.output import format_receipt, output_option, print_js
 from ops.commands.terminal.streams import report_outcome_if_stdout_fails
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
-from ops.config.command_lines import pasteable_command, pasteable_option, unreachable_cluster_advice
+from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings.book import NewBooking, plan_booking
 from ops.services.bookings.fields import BookingFields
@@ -195,7 +196,7 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
                 }
             )
         else:
-            advice = _connection_advice(config, faculty_id, response, cluster_flags)
+            advice = _connection_advice(config, faculty_id, response, cluster)
             denial = _denial_lines(cluster, faculty_id, request, response)
             echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates), *denial)))
     if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
@@ -290,11 +291,10 @@ def _result_lines(
     yield from advice
 
 
-def _connection_advice(config: ClusterConfig, faculty_id: int, response: Res, cluster_flags: str) -> Iterator[str]:
-    if response.code == NOT_REACHED and any(faculty.id == faculty_id for faculty in config.faculties):
-        yield f"To start this faculty, run on its machine:\n  aulario faculty {faculty_id} {cluster_flags}"
+def _connection_advice(config: ClusterConfig, faculty_id: int, response: Res, cluster: ClusterOptions) -> Iterator[str]:
     if response.code in (NOT_REACHED, NOT_ACTIVE):
-        yield from unreachable_cluster_advice(cluster_flags)
+        needs_faculty = response.code == NOT_REACHED and any(faculty.id == faculty_id for faculty in config.faculties)
+        yield from unreachable_cluster_advice(cluster, faculty_id if needs_faculty else None)
     if response.code == NOT_LET_IN:
         yield "Allow this public key on the faculty's machine (aulario keys allow). To find the key file, run:"
-        yield f"  aulario keys list {cluster_flags}"
+        yield f"  aulario keys list {cluster.cluster_flag}"

@@ -18,6 +18,7 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.clients.interrupts import interrupt_on_signals
 from nodes.rooms.principals import OPERATOR
 from nodes.rooms.wire.messages import Receipt
+from ops.cluster.outage_advice import describe_outage
 from ops.commands.log.command_log import local_log
 from ops.commands.log.queries import longest_history
 from ops.commands.rooms.imports.file_options import FileOptions
@@ -308,6 +309,9 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
     except ImportInterrupted as error:
         raise OperationError(f"{error}: run the same command again", error.kind) from None
     except FacultyUnreachable as error:
+        # Until a new cluster has had a primary, imports go through the faculties, which it may not need afterwards.
+        if causes := describe_outage(cluster):
+            raise OperationError("\n".join(("could not import: the cluster is down", *causes)), error.kind) from None
         start_command = f"aulario faculty {error.faculty_id} {cluster.cluster_flag}"
         raise OperationError(f"{error}. To start the faculty, run: {start_command}", error.kind) from None
     report = ImportReport(parsed_file, preview, _SAY, submission)

@@ -57,7 +57,7 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
     request = plan_closing(Actor.with_key(principal), name).command
     cluster_flags = cluster.cluster_flag
     validate_request(request, principal)
-    options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster_flags, output)
+    options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster, output)
     config = current_configuration(cluster)
     if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _describe_closing_effect(name, cluster)):
         echo(effect, err=True)

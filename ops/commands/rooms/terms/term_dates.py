@@ -130,7 +130,7 @@ def term_dates(
         cluster.cluster_flag,
         principal_retry_option(principal),
     )
-    options = ReplyOptions(retry_command, cluster.cluster_flag, output)
+    options = ReplyOptions(retry_command, cluster, output)
     config = current_configuration(cluster)
     warn_if_zone_is_unknown()
     send_and_print_reply(

@@ -156,7 +156,7 @@ def open_term(
         config,
         request,
         principal,
-        ReplyOptions(retry_command, cluster_flags, output),
+        ReplyOptions(retry_command, cluster, output),
         partial(_read_change_details, cluster, name),
     )
 

@@ -118,7 +118,7 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
     validate_request(request, principal)
     sender_options = cluster.cluster_flag, principal_retry_option(principal)
     retry_command = pasteable_command("term rules", [name], *_retry_options(changes), *sender_options)
-    options = ReplyOptions(retry_command, cluster.cluster_flag, output)
+    options = ReplyOptions(retry_command, cluster, output)
     details = partial(_read_new_rules, name, cluster)
     config = current_configuration(cluster)
     warn_if_zone_is_unknown()
@@ -128,7 +128,7 @@ def term_rules(name: str, principal: Principal, cluster: ClusterOptions, output:
 def _print_rules(name: str, cluster: ClusterOptions, output: str) -> None:
     config = cluster.load_configuration()
     history = listed_history(cluster)
-    if name not in (history.directory.current_term or config.term, *(config.terms or ())):
+    if name not in (history.directory.current_term, *config.configured_terms):
         require_term(name, history.terms)
     rules = history.rules(name)
     if output == JSON:

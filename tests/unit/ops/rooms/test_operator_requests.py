@@ -28,6 +28,7 @@ from nodes.transport.encoding import Encoding
 from ops.commands.rooms import operator_requests as asking
 from ops.commands.rooms.bookings import release as release_module
 from ops.commands.rooms.terms import term_close
+from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import find_free_base_port
 from ops.text.room_ranges import abbreviate_room_ids
@@ -41,7 +42,7 @@ from tests.waiting import WITHIN_S
 IMPATIENT = {"AULARIO_TIMING_ANSWER_MS": "1200"}
 RECEIPT = Receipt(4, 19, "ab", 1)
 RELEASE, CLOSE = ReleaseRequest("t1", 3, "gotera"), CloseRequest("q1", "2025-2")
-REPLY_OPTIONS = asking.ReplyOptions("again", "--dir d", "table")
+REPLY_OPTIONS = asking.ReplyOptions("again", ClusterOptions(Path("d")), "table")
 
 
 @pytest.fixture(scope="module")

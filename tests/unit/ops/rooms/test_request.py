@@ -21,6 +21,7 @@ from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from ops.cli import cli
 from ops.commands.rooms.bookings.request import _connection_advice, _result_lines
 from ops.commands.terminal.exit_codes import run_and_exit
+from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import config_in_force
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
@@ -52,7 +53,7 @@ def test_unknown_outcome_prints_the_retry_command() -> None:
 
 def test_unauthorized_key_suggests_keys_list(cluster: Path) -> None:
     refusal = Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked")
-    *_, last = _connection_advice(config_in_force(cluster), 1, refusal, "--dir d")
+    *_, last = _connection_advice(config_in_force(cluster), 1, refusal, ClusterOptions(Path("d")))
     assert "aulario keys list --dir d" in last
 
 
@@ -163,7 +164,8 @@ def test_request_is_reported_as_not_sent_when_the_faculty_is_down(cluster: Path)
     process = aulario(*command)
     assert (process.returncode, process.stdout.splitlines()[0].split(" in ")[0]) == (3, "UNAVAILABLE (NOT_REACHED)")
     assert f"faculty:1 at {config_in_force(cluster).faculty(1).endpoint}" in process.stdout
-    for next_command in "faculty 1", "up", "status":
+    assert "aulario faculty" not in process.stdout, "a faculty is of no use without the servers"
+    for next_command in "up", "status":
         assert f"aulario {next_command} --dir {cluster}" in process.stdout
     [reply] = json_lines(aulario(*command, "-o", "json").stdout)
     assert (reply["status"], reply["code"], reply["transaction_id"]) == ("UNAVAILABLE", "NOT_REACHED", "mine")
