@@ -270,7 +270,8 @@ class ServerMetrics(Collector):
         )
         average_free = GaugeMetricFamily(
             "aulario_average_free_rooms",
-            "Rooms that are free on average from Monday to Friday, 08:00 to 20:00, over a term's class days.",
+            "Rooms that are free on average from Monday to Friday, 08:00 to 20:00, over a term's class days, by kind "
+            "(classroom or lab).",
             labels=["term", "kind"],
         )
         for term in nlargest(TERMS_SHOWN_MAX, terms, key=self._term_priority):
