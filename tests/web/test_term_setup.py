@@ -17,7 +17,7 @@ NUMBERS = count(1)
 @pytest.fixture
 def term(browse):
     """Return a new term, whose rooms were imported on the page."""
-    name, page = f"T{next(NUMBERS)}", browse("/periodos", language="en")
+    name, page = f"T{next(NUMBERS):02}", browse("/periodos", language="en")
     page.fill("#periodo", name)
     page.upload("#archivo", Upload("rooms.csv", ROOMS))
     page.submit()
