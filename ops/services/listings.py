@@ -88,15 +88,18 @@ class AllocationFilter(NamedTuple):
                 if (self.include_ended or allocation.state == CONFIRMED) and self._matches(allocation):
                     yield allocation
 
+    @property
+    def lists_every_step(self) -> bool:
+        # A net change has one author, so it would hide a person's step behind a step of someone else.
+        return self.include_ended or self.person is not None
+
     def select_changes(
         self, history: RequestHistory, since_seq: int, today: date | None = None
     ) -> Iterator[AllocationChange]:
         query = AllocationHistory(history, today)
         own_events = None if self.person is None else events_of_person(history, self.person)
-        # A net change has one author, so it would hide a person's step behind a later step of someone else.
-        every_step = self.include_ended or own_events is not None
         for term in self._selected_terms(history):
-            for change in query.changes(term, since_seq, self.room, every_step=every_step):
+            for change in query.changes(term, since_seq, self.room, every_step=self.lists_every_step):
                 if (own_events is None or change.changed_seq in own_events) and self._matches(change.allocation):
                     yield change
 

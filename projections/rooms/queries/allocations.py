@@ -20,7 +20,13 @@ from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.queries.request_schedules import schedule_of_booking
-from projections.rooms.queries.room_versions import NO_ROOMS, RoomVersion, first_affected_day, room_versions
+from projections.rooms.queries.room_versions import (
+    NO_ROOMS,
+    RoomVersion,
+    first_affected_day,
+    room_versions,
+    without_undone_steps,
+)
 
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
@@ -143,7 +149,7 @@ class AllocationChange(NamedTuple):
     change          added or released (some or all rooms), unplaced (some meetings lost a room that it keeps for later
                     ones), moved, amended, renamed or closed (with its term)
     before, after   room ids, as the rooms were named at the time
-    changed, ...    the log time in µs, sequence number, actor and reason of the last event that changed them
+    changed, ...    the log time in µs, sequence number, actor and reason of the event that caused `change`
     since_seq       the last event after which it had the rooms `before`
     """
 
@@ -360,10 +366,7 @@ class AllocationHistory:
         return period
 
     def _net_change(self, booking: Booking, steps: Sequence[tuple[RoomVersion, RoomVersion]]) -> AllocationChange:
-        """Combine consecutive (before, after) versions of an allocation into one net change.
-
-        The change is attributed to the last step that did more than rename rooms.
-        """
+        """Combine consecutive (before, after) versions of an allocation into one net change."""
         old_version, new_version, day = steps[0][0], steps[-1][1], self._today
         # During a gap at the end of the term, no later meeting shows that the class keeps its room.
         is_unplaced = _classify_change(old_version, new_version) == _UNPLACED
@@ -371,15 +374,11 @@ class AllocationHistory:
             if old_version.rooms is not NO_ROOMS and new_version.rooms is not NO_ROOMS:
                 day = first_affected_day(old_version, new_version, day)
             old_version, new_version = old_version.from_day(day), new_version.from_day(day)
-        moves = [
-            new.step
-            for old, new in steps
-            if (old.rooms, old.placements, old.fit) != (new.rooms, new.placements, new.fit)
-        ]
-        step = moves[-1] if moves else new_version.step
+        change = _UNPLACED if is_unplaced else _classify_change(old_version, new_version)
+        step = new_version.step if len(steps) == 1 else _find_causing_step(change, steps)
         return AllocationChange(
             allocation=self._build_allocation(booking),
-            change=_UNPLACED if is_unplaced else _classify_change(old_version, new_version),
+            change=change,
             before=old_version.names(),
             after=new_version.names(),
             changed=step.ts_us,
@@ -398,6 +397,25 @@ def _in_order_of_confirmation(bookings: Iterable[Booking]) -> list[Booking]:
 def _mark_ended(allocation: Allocation, state: str, end: BookingStep) -> None:
     allocation.state, allocation.ended = state, end.ts_us
     allocation.ended_by, allocation.reason, allocation.ended_by_person = end.actor, end.reason, end.person
+
+
+def _find_causing_step(change: str, steps: Sequence[tuple[RoomVersion, RoomVersion]]) -> BookingStep:
+    """Return the step that best explains the net `change` of several steps; among equals, the last."""
+    first, last = steps[0][0], steps[-1][1]
+    new_rooms, amended_fields = set(last.positions) - set(first.positions), first.changed_requirements(last)
+
+    def relevance(step: tuple[RoomVersion, RoomVersion]) -> tuple[int, ...]:
+        before, after = step
+        if change == AMENDED:
+            return bool(amended_fields & before.changed_requirements(after)), after.seq
+        kind = _classify_change(before, after)
+        creates_booking = before.rooms is NO_ROOMS and change == ADDED
+        # A move may consist of a release and an addition, neither of which is a move by itself.
+        assigns_new_room = bool(new_rooms.intersection(after.positions).difference(before.positions))
+        return creates_booking, assigns_new_room, kind == change, kind not in (AMENDED, RENAMED), after.seq
+
+    _, version = max(without_undone_steps(steps) or steps, key=relevance)
+    return version.step
 
 
 def _classify_change(old_version: RoomVersion, new_version: RoomVersion) -> str:

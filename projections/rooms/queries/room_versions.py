@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Final, NamedTuple
 
@@ -72,6 +72,9 @@ class RoomVersion(NamedTuple):
 
         return values_by_room(self) != values_by_room(other)
 
+    def changed_requirements(self, other: RoomVersion) -> set[str]:
+        return {name for name in Requirements._fields if getattr(self.fit, name) != getattr(other.fit, name)}
+
     def from_day(self, day: date | None) -> RoomVersion:
         """Return this version without the rooms that it has only before `day`, unless all its meetings are earlier."""
         if day is None or not self.placements:
@@ -109,6 +112,21 @@ def room_versions(booking: Booking, *, is_complete: bool = False) -> list[RoomVe
         else:
             versions.append(RoomVersion(step, catalog, after.proposed_rooms))
     return versions
+
+
+def without_undone_steps(steps: Sequence[tuple[RoomVersion, RoomVersion]]) -> list[tuple[RoomVersion, RoomVersion]]:
+    """Drop each run of (before, after) steps that leads back to an earlier version, such as a move and its undo."""
+
+    def contents(version: RoomVersion) -> object:
+        return version.names(), version.rooms, version.placements, version.fit
+
+    steps_by_result: dict[object, tuple[RoomVersion, RoomVersion] | None] = {contents(steps[0][0]): None}
+    for before, after in steps:
+        result = contents(after)
+        steps_by_result.setdefault(result, (before, after))
+        while next(reversed(steps_by_result)) != result:
+            steps_by_result.popitem()
+    return list(filter(None, steps_by_result.values()))
 
 
 def first_affected_day(old_version: RoomVersion, new_version: RoomVersion, today: date) -> date | None:

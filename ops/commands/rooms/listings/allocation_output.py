@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date
 from functools import lru_cache
@@ -31,7 +32,7 @@ from projections.rooms.audit.term_filter import TermFilter
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.history.booking import BookingStep
+from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
 from projections.rooms.queries.request_schedules import (
@@ -44,7 +45,8 @@ _NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements", "p
 FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
 CHANGE_FIELDS: Final = tuple(name for name in AllocationChange._fields if name not in ("allocation", "since_seq"))
 _PEOPLE: Final = ("person", "ended_by_person", "changed_by_person")
-APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended", "past", *_PEOPLE)
+_OTHERS: Final = "other authors"
+APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended", "past", *_PEOPLE, _OTHERS)
 """Fields that follow all others, and only if they have a value."""
 CORRECTION_FIELDS: Final = ("corrected", "moved_from", "moved_to")
 OPTIONAL_FIELDS: Final = ("asked_as", "hours", "group", "weeks", *CORRECTION_FIELDS)
@@ -124,21 +126,37 @@ def print_notes_on_closed_terms(history: RequestHistory, omitted: Iterable[Alloc
 
 
 def print_changes(
-    history: RequestHistory, changes: Sequence[AllocationChange], output: str, skipped: TermFilter | None = None
+    history: RequestHistory,
+    changes: Sequence[AllocationChange],
+    output: str,
+    skipped: TermFilter | None = None,
+    steps: Iterable[AllocationChange] = (),
 ) -> None:
-    """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
-    rows, extra_fields = [], []
+    """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change.
+
+    For net changes, `steps` has the single changes that they combine.
+    """
+    seqs_by_request = defaultdict(list)
+    for single_change in steps:
+        seqs_by_request[single_change.allocation.request].append(single_change.changed_seq)
+    rows, extra_fields, optional_columns = [], [], dict.fromkeys(_CHANGE_DETAILS)
     for change in changes:
         booking = history.booking_by_number(change.allocation.request)
-        step = BookingStep(booking.at(change.since_seq), booking.at(change.changed_seq))
+        seqs = seqs_by_request.get(booking.number, [change.changed_seq])
+        step = BookingStep(booking.at(change.since_seq), booking.at(seqs[-1]))
+        person = history.person(change.changed_seq)
         fields = _descriptive_fields(change.allocation, output)
         if output == TABLE:
             rows.append(_change_row(change, step))
+            if others := _other_authors(booking, seqs, person or change.changed_by):
+                fields[_OTHERS] = ", ".join(others)
+                # A narrow terminal must not name the other authors while it hides the main one.
+                optional_columns.pop("changed_by_person" if person else "by", None)
         elif booking.revision_seqs or _has_dates(change.allocation):
             fields |= _dated_change_fields(change, step)
-        extra_fields.append(fields | non_empty_fields(changed_by_person=step.person) | {"display_name": booking.name})
+        extra_fields.append(fields | non_empty_fields(changed_by_person=person) | {"display_name": booking.name})
     if output == TABLE:
-        _print_table(history, rows, extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS, skipped)
+        _print_table(history, rows, extra_fields, CHANGE_COLUMNS, list(optional_columns), skipped)
     else:
         records = (
             _allocation_fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS}
@@ -236,6 +254,15 @@ def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
     return non_empty_fields(
         also=allocation.also if output == JSON else "; ".join(allocation.also), details=dict(details)
     )
+
+
+def _other_authors(booking: Booking, seqs: Sequence[int], author: str | None) -> list[str]:
+    if len(seqs) == 1:
+        return []
+    # With `--room`, the row also describes the corrections of other rooms between the selected steps.
+    between = (seq for seq in booking.revision_seqs if seqs[0] < seq < seqs[-1])
+    names = dict.fromkeys(step.person or step.actor for step in map(booking.step_at, sorted({*seqs, *between})))
+    return [name for name in names if name != author]
 
 
 def _dated_change_fields(change: AllocationChange, step: BookingStep) -> dict[str, Any]:

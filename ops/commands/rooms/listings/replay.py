@@ -138,9 +138,11 @@ def replay(
             )
             click.echo(f"changes {start}", err=True)
             changes = list(selected.select_changes(history, since_seq, first_day))
-            print_changes(history, changes, output, skipped)
-            if not selected.include_ended:
+            if selected.lists_every_step:
+                print_changes(history, changes, output, skipped)
+            else:
                 steps = list(selected._replace(include_ended=True).select_changes(history, since_seq, first_day))
+                print_changes(history, changes, output, skipped, steps)
                 if not changes:  # an allocation that began and was closed in the period is no net change
                     print_notes_on_closed_terms(history, (step.allocation for step in steps))
                 if len(steps) > len(changes):
