@@ -46,6 +46,8 @@ class EventCriteria(NamedTuple):
     day: date | None = None
     since: LogPoint | None = None
     until: LogPoint | None = None
+    import_id: str | None = None
+    alters_past: bool = False
 
 
 ALL_EVENTS: Final = EventCriteria()

@@ -87,6 +87,8 @@ _OPTIONS: Final = (
         callback=lambda _context, _option, time: time and time.date(),
         help="Only events that affected this day, whenever they were recorded.",
     ),
+    click.option("--import", "import_id", type=NAME, metavar="ID|SEQ", help="Only the import with this id or event."),
+    click.option("--past-meetings", "alters_past", is_flag=True, help="Only changes to meetings that had ended."),
     click.option("--since", type=LOG_POINT, help="Start after this event, or with this day, minute or second."),
     click.option("--until", type=LOG_POINT, help="End with this event, day, minute or second."),
 )

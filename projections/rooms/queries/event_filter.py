@@ -13,6 +13,7 @@ from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, time
 from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.timetable import listed_names
 
 
@@ -24,6 +25,7 @@ class EventFilter:
     faculty_id   the faculty of a request that the event decided or changed
     program      the id or name of such a request's program, or the name of its section
     term         the name of the event's term
+    alters_past  if true, only changes to meetings that had ended when the event was logged
     """
 
     def __init__(
@@ -35,8 +37,10 @@ class EventFilter:
         faculty_id: int | None = None,
         program: str | None = None,
         term: str | None = None,
+        alters_past: bool = False,
     ) -> None:
-        self.has_conditions = any(value is not None for value in (room, day, faculty_id, program, term))
+        self.has_conditions = alters_past or any(value is not None for value in (room, day, faculty_id, program, term))
+        self._alters_past = alters_past
         self._program, self._term = program and fold_for_search(program), term
         self._history, self.room, self._day, self._faculty_id = history, room, day, faculty_id
         self._includes_day = cache(self._times_include_day)
@@ -52,7 +56,7 @@ class EventFilter:
     def matches(self, seq: int) -> bool:
         history = self._history
         if booking := history.booking_of_event(seq):
-            return self._is_candidate(booking) and self._matches_request_event(booking)
+            return self._is_candidate(booking) and self._matches_request_event(booking) and self._matches_past(booking)
         note = history.event_summary(seq)
         assert note is not None, "an event of no request has a summary"
         if note.type == Corrected.__name__ and any(self.revised_requests(seq)):
@@ -74,7 +78,7 @@ class EventFilter:
     def revised_requests(self, seq: int) -> Iterator[int]:
         """Yield the numbers of the requests that correction `seq` changed in a way that matches."""
         for step in self._history.steps_at(seq) if self._history.event_summary(seq) else ():
-            if self._is_candidate(step.after) and self._matches_revision(step):
+            if self._is_candidate(step.after) and self._matches_revision(step) and self._matches_past(step.after):
                 yield step.after.number
 
     @cached_property
@@ -91,6 +95,20 @@ class EventFilter:
         if not self.matches_program(booking):
             return False
         return self._faculty_id in (None, booking.faculty_id) and booking.term.name in self._room_positions_by_term
+
+    def _matches_past(self, booking: Booking) -> bool:
+        """Apply `alters_past` to the step that led to this version of a booking."""
+        if not self._alters_past:
+            return True
+        # Comparing meetings is slow, and most events precede their term.
+        calendar = booking.calendar
+        if calendar is None or not booking.confirmed_seq or self._history.moment(booking.seq).day < calendar.first:
+            return False
+        return bool(booking.step_at(booking.seq).effect().past)
+
+    def _redates_past(self, term: TermRoomHistory, seq: int) -> bool:
+        had_dates = term.calendar_at(seq - 1) is not None
+        return had_dates and any(effect.past for effect in effects_of_event(self._history, seq))
 
     def _matches_request_event(self, booking: Booking) -> bool:
         if self.room is None and self._day is None:
@@ -131,7 +149,9 @@ class EventFilter:
         return self._includes_day(booking.term.name, times, is_weekly(booking.hours))
 
     def _matches_term_event(self, event_type: str, term: TermRoomHistory, seq: int) -> bool:
-        if self._term is not None and self.room is None and self._day is None:
+        if self._alters_past and not (event_type == TermDated.__name__ and self._redates_past(term, seq)):
+            return False
+        if (self._term is not None or self._alters_past) and self.room is None and self._day is None:
             return True
         if event_type == Corrected.__name__:
             return self._matches_closure(term.name, seq)

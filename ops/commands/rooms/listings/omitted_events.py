@@ -10,7 +10,7 @@ from es.name_validation import fold_for_search
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.log.event_criteria import KINDS, EventCriteria
+from ops.log.event_criteria import ALL_EVENTS, KINDS, EventCriteria
 from ops.log.event_selection import EventSelection
 from ops.services.listings import AllocationFilter
 from projections.rooms.history.store import RequestHistory
@@ -37,7 +37,9 @@ def print_note_on_omitted_events(
         return
     values = criteria._asdict() | {"since": since_seq or None, "until": history.seq}
     options = [
-        pasteable_option(f"--{name.removesuffix('_id')}", value) for name, value in values.items() if value is not None
+        pasteable_option(f"--{name.removesuffix('_id')}", value)
+        for name, value in values.items()
+        if value != getattr(ALL_EVENTS, name)
     ]
     if cluster.data_dir is None:
         command = pasteable_command("log export", [], *options, "-o table", cluster.cluster_flag)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from itertools import islice
 from typing import Final
@@ -14,13 +14,16 @@ from ops.log.event_criteria import KINDS, EventCriteria
 from ops.log.event_selection import EventSelection
 from ops.text.translations import Translations
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.history.booking import BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader, LogEvent
 from projections.rooms.queries.import_summaries import list_imports
 from projections.rooms.queries.people import known_people
 
-FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad", "persona", "programa")
-_FIELD_OF_CRITERION: Final = {"person": "persona", "room": "aula", "program": "programa", "day": "fecha"}
+FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad", "persona", "programa", "importacion", "pasadas")
+_FIELD_OF_CRITERION: Final = {
+    "person": "persona", "room": "aula", "program": "programa", "day": "fecha", "import_id": "importacion",
+}  # fmt: skip
 _HIDDEN_TYPES: Final = frozenset((*KINDS["names"], *KINDS["imports"], *KINDS["cluster"])) - {"FacultiesAdded"}
 
 
@@ -40,15 +43,18 @@ class LogFilters:
             faculty_id=next((known for known in history.faculties if str(known) == self.values["facultad"]), None),
             kind=self.values["tipo"],
             day=self.day,
+            import_id=self.values["importacion"] or None,
+            alters_past=bool(self.values["pasadas"]),
         )
         self.selection = EventSelection(history, criteria)
         for criterion, message in self.selection.find_errors(translate).items():
             self.errors[_FIELD_OF_CRITERION[criterion]] = message
         self.room = self.selection.subject.room
         self.people = known_people(history)
-        # A filter for a subject or type asks for single bookings, so imports are not summarized then.
-        is_summarized = not self.selection.subject.has_conditions and not self.values["tipo"]
-        imports = list_imports(history) if is_summarized else []
+        # A filter for a subject, type or import asks for single bookings, so imports are not summarized then.
+        is_summarized = not (self.selection.subject.has_conditions or criteria.kind or criteria.import_id)
+        self._all_imports = list_imports(history)
+        imports = self._all_imports if is_summarized else []
         self.imports = {logged.seqs[0]: logged for logged in imports}
         self.undone_imports = {logged.undo_seqs[0]: logged for logged in imports if logged.undo_seqs}
         self._summarized_seqs = {seq for logged in imports for seq in (*logged.seqs, *logged.undo_seqs)}
@@ -62,6 +68,11 @@ class LogFilters:
         shown_seqs = filter(self._is_event_shown, self.selection.newest_first(seqs.start - 1, max(end - 1, 0)))
         reader = EventLogReader(self._history)
         return [event for seq in islice(shown_seqs, limit) if (event := reader.event(seq))]
+
+    def import_choices(self) -> Iterator[tuple[str, BookingStep]]:
+        """Yield each import's id and first step, newest first."""
+        for logged in self._all_imports:
+            yield logged.id, self._history.steps_at(logged.seqs[0])[0]
 
     def url_prefix(self, path: str) -> str:
         """Return a URL prefix that preserves the filters, ready for more parameters."""
