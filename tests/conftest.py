@@ -15,9 +15,13 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests.scheduling import GroupScheduling, interleave
+from tests.scheduling import GroupScheduling, interleave, move_summaries_last
 
-pytest_plugins = ["tests.timeouts"]
+pytest_plugins = ["tests.timeouts", "tests.replay.failure_reports"]
+
+# By default, pytest shows the compared values only for assertions in test files, and not for those in their helpers.
+HELPERS = {f"tests.{path.stem}" for path in Path(__file__).parent.iterdir()}
+pytest.register_assert_rewrite(*(HELPERS - sys.modules.keys()))
 
 # Slow examples on a busy machine must not fail a test. A failing example prints how to reproduce it.
 settings.register_profile("explore", deadline=None, print_blob=True, suppress_health_check=[HealthCheck.too_slow])
@@ -83,6 +87,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> GroupSchedul
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     interleave(items)
+    move_summaries_last(items)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import groupby
 
 import pytest
 from xdist.scheduler import LoadFileScheduling
@@ -59,6 +60,14 @@ def interleave(items: list[pytest.Item]) -> None:
     positions = dict([*_spread(waiting), *_spread(computing)])
     rank = {group: (positions.get(group, 1.0), index) for index, group in enumerate(groups)}
     items.sort(key=lambda item: rank[group_of(item.nodeid)])
+
+
+def move_summaries_last(items: list[pytest.Item]) -> None:
+    """Run each test marked `summary` after the rest of its group, whose work it would otherwise do all by itself."""
+    ordered = []
+    for _, group in groupby(items, key=lambda item: group_of(item.nodeid)):
+        ordered += sorted(group, key=lambda item: item.get_closest_marker("summary") is not None)
+    items[:] = ordered
 
 
 def _spread(groups: list[str]) -> Iterable[tuple[str, float]]:

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 from tests.conftest import pytest_xdist_make_scheduler
-from tests.scheduling import SHARE_A_CLUSTER, interleave
+from tests.scheduling import SHARE_A_CLUSTER, interleave, move_summaries_last
 
 
 def test_waiting_and_computing_files_alternate_and_short_ones_come_last() -> None:
@@ -15,6 +15,13 @@ def test_waiting_and_computing_files_alternate_and_short_ones_come_last() -> Non
     items = [SimpleNamespace(nodeid=f"{file}::test") for file in (short, first, waiting, simulation, second, web)]
     interleave(items)
     assert [item.nodeid.removesuffix("::test") for item in items] == [first, second, web, waiting, simulation, short]
+
+
+def test_summary_runs_after_the_other_tests_of_its_own_file() -> None:
+    markers = {"a.py::all": {"summary": True}, "a.py::two": {}, "a.py::one": {}, "b.py::one": {}}
+    items = [SimpleNamespace(nodeid=name, get_closest_marker=own.get) for name, own in markers.items()]
+    move_summaries_last(items)
+    assert [item.nodeid for item in items] == ["a.py::two", "a.py::one", "a.py::all", "b.py::one"]
 
 
 def test_files_that_share_a_cluster_go_to_one_worker() -> None:

@@ -16,6 +16,7 @@ from projections.rooms.machine import NAME
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.replay import PartialReplay
+from tests.replay.differences import assert_equal
 
 END_OF_TIME_US = 1 << 62
 
@@ -56,16 +57,19 @@ def assert_agree(copies, probes):
     (first_name, first), *others = copies.items()
     decisions = [probe.decide(first.machine) for probe in probes]
     for probe, decision in zip(probes, decisions, strict=True):
-        assert probe.outcome(decision) == probe.expected, f"{first_name}: {probe} got {decision}"
-    assert _allocations_of_state(first.machine) == _allocations_of_history(first.history), first_name
+        if (outcome := probe.outcome(decision)) != probe.expected:
+            subject = f"the outcome of {probe.command}\n  answer: {decision.answer}"
+            assert_equal(subject, {first_name: outcome, "the prediction": probe.expected})
+    in_state, in_history = _allocations_of_state(first.machine), _allocations_of_history(first.history)
+    assert_equal("the allocations", {f"the state of {first_name}": in_state, "its read model": in_history})
 
     summary = _summary(first)
     for name, copy in others:
         for probe, decision in zip(probes, decisions, strict=True):
-            other_decision = probe.decide(copy.machine)
-            assert other_decision == decision, f"{probe}\n{first_name}: {decision}\n{name}: {other_decision}"
+            if (other_decision := probe.decide(copy.machine)) != decision:
+                assert_equal(f"the decision of {probe.command}", {first_name: decision, name: other_decision})
         for part, value in _summary(copy).items():
-            assert value == summary[part], f"{name} and {first_name} differ in {part}"
+            assert_equal(part, {first_name: summary[part], name: value})
 
 
 class QuickReplays:
@@ -87,7 +91,7 @@ class QuickReplays:
             for term in terms:
                 if term.number % 2 == parity and term.closed_seq is None:
                     quick, full = _term_listings(replay.history, term.name), _term_listings(history, term.name)
-                    assert quick == full, f"a quick replay and a full one differ in {term.name}"
+                    assert_equal(f"the listings of {term.name}", {"a quick replay": quick, "a full replay": full})
 
 
 def _term_listings(history, term):
@@ -97,8 +101,7 @@ def _term_listings(history, term):
 def _summary(copy):
     summary = {
         "last event": copy.state.seq,
-        "state digest": state_digest(copy.state),
-        "occupancy": copy.machine.inventory.to_plain(),
+        "open terms": set(copy.machine.inventory.terms),
         "next deadline": copy.state.next_deadline(),
         "expiries": copy.machine.due(END_OF_TIME_US, 1_000),
     }
@@ -123,6 +126,9 @@ def _summary(copy):
         for name in TermRoomHistory.__slots__:
             summary[f"{name} of {term.name}"] = getattr(term, name)
         summary[f"_catalogs of {term.name}"] = [(seq, each.rows) for seq, each in summary[f"_catalogs of {term.name}"]]
+    # These come last, because a difference in them names no field.
+    summary["occupancy"] = copy.machine.inventory.to_plain()
+    summary["state digest"] = state_digest(copy.state)
     return summary
 
 

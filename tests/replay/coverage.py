@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping
+from typing import get_type_hints
 
 from projections.rooms import events
 from projections.rooms.commands import Amendment
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX
 from projections.rooms.event_encoding import VERSIONS, Stamp, attribution_of, fields_version, stamp_of
 from projections.rooms.state import outcomes
@@ -58,6 +60,13 @@ class Coverage:
     def add_history(self, operations):
         campus = operations.campus
         self.occurrences += operations.succeeded
+        self.add_log(campus)
+        for command in (*operations.commands, *(exchange.command for exchange in campus.exchanges)):
+            for amendment in getattr(command, "amendments", ()):
+                fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
+                self.occurrences.update(f"amendment of {field}" for field in fields)
+
+    def add_log(self, campus):
         for batch in campus.batches_after(0):
             for entry in batch.entries:
                 self.occurrences[f"{entry.type} {fields_version(entry.version)}"] += 1
@@ -65,24 +74,9 @@ class Coverage:
                     self._add_event(entry)
                 elif entry.type == "EpochStarted":
                     self.occurrences[f"epoch after {entry.body[2]}"] += 1
-        for command in (*operations.commands, *(exchange.command for exchange in campus.exchanges)):
-            for amendment in getattr(command, "amendments", ()):
-                fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
-                self.occurrences.update(f"amendment of {field}" for field in fields)
 
     def _add_event(self, entry):
-        record = record_of(entry)
-        if entry.type == "GrantCreated":
-            record = record._replace(grant=Grant(*record.grant))
-        elif entry.type == "Corrected":
-            record = record._replace(
-                changes=[events.PlacementMoved(*change) for change in record.changes],
-                amendments=[events.Amended(*amendment) for amendment in record.amendments],
-                closures=[events.ClosedFor(*closure) for closure in record.closures],
-            )
-        elif entry.type in ("Reserved", "Denied"):
-            record = record._replace(extra=events.recorded_requirements_of(record))
-        self.samples[entry.type].append(record)
+        self.samples[entry.type].append(named_record(entry))
         self.samples["stamp"].append((stamp_of(entry) or Stamp())._replace(attribution=attribution_of(entry)))
 
     def add_restored(self, copy):
@@ -94,6 +88,45 @@ class Coverage:
             for key, packed in state.sessions.items_in(term.number):
                 outcome = (outcomes.unpack_admin_outcome if key.startswith(ACT_KEY_PREFIX) else outcomes.unpack)(packed)
                 self.samples["state"].append(outcome)
+
+
+def named_record(entry):
+    """Return the record of an event, with named tuples in place of the plain ones that the log stores."""
+    record = record_of(entry)
+    if entry.type == "GrantCreated":
+        record = record._replace(grant=Grant(*record.grant))
+    elif entry.type == "Corrected":
+        record = record._replace(
+            changes=[events.PlacementMoved(*change) for change in record.changes],
+            amendments=[events.Amended(*amendment) for amendment in record.amendments],
+            closures=[events.ClosedFor(*closure) for closure in record.closures],
+        )
+    elif entry.type in ("Reserved", "Denied"):
+        record = record._replace(extra=events.recorded_requirements_of(record))
+    return record
+
+
+def largest_collections(coverage):
+    """Return the most members that each collection in an event ever had."""
+    sizes = Counter()
+    for name, record_type in events.TYPES.items():
+        # The declarations reveal a collection that is always None, or whose event never occurs.
+        for field, annotation in get_type_hints(record_type).items():
+            if "tuple[" in str(annotation):
+                sizes[f"{name}: {name}.{field}"] = 0
+        for instance in _instances_in(coverage.samples[name], set()):
+            values = instance._asdict()
+            if isinstance(instance, events.Amended):
+                values = (
+                    {field: getattr(ANY, field) for field in AMENDMENT_FIELDS & set(ANY._fields)}
+                    | values
+                    | dict(instance.extra)
+                )
+            for field, value in values.items():
+                if isinstance(value, _COLLECTIONS):
+                    path = f"{name}: {type(instance).__name__}.{field}"
+                    sizes[path] = max(sizes[path], len(value))
+    return sizes
 
 
 def constant_fields(coverages):

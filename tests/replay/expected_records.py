@@ -17,6 +17,7 @@ from projections.rooms.event_encoding import Stamp, attribution_of, moment_of, s
 from projections.rooms.events import NAME, recorded_requirements_of
 from projections.rooms.state.owned_requests import OwnedRequest
 from projections.rooms.upcast import record_of
+from tests.replay.differences import assert_equal
 
 
 class ExpectedDirectory:
@@ -122,7 +123,7 @@ class ExpectedDirectory:
         }
         expected["import_answers"] = {key: answers for key, answers in self.import_answers.items() if any(answers[:2])}
         expected["grant_counts"] = Counter(grant.kind for grant in self.grants.values())
-        assert actual == expected
+        assert_equal("the directory", {"a replay": actual, "the model": expected})
         for name in ("grants", "revoked", "people", "superseded_imports"):
             assert list(actual[name]) == list(expected[name]), f"the directory's {name} are in the wrong order"
 

@@ -18,6 +18,7 @@ from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_search import room_states
 from projections.rooms.queries.room_status import RoomStatusQuery
 from projections.rooms.queries.timetable import weekly_timetable
+from tests.replay.differences import assert_equal
 from tests.replay.directory_operations import ACCOUNTS
 
 MONDAY = parse_meeting_times(["MO 08:00-18:00"])
@@ -26,19 +27,18 @@ BOOKING_PROPERTIES = [
 ]
 
 
-def assert_same_answers(history, *others):
+def assert_same_answers(copies):
     """Assert that queries give equal results on all read models. This is slower than comparing their contents."""
-    expected = dict(_answers(history))
-    for other in others:
-        for question, answer in _answers(other):
-            assert answer == expected[question], f"the answers differ: {question}"
+    assert_equal("their answers", {name: dict(_answers(copy.history)) for name, copy in copies.items()})
 
 
 def assert_same_past_answers(history, later):
     """Assert that every reader that takes an event gives equal results for `history.seq` after later events."""
     expected = dict(_past_answers(history, history.seq))
     for question, answer in _past_answers(later, history.seq):
-        assert answer == expected[question], f"later events changed the {question} at event {history.seq}"
+        assert_equal(
+            f"the {question} at event {history.seq}", {"the read model then": expected[question], "a later one": answer}
+        )
 
 
 def _past_answers(history, seq):

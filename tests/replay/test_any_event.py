@@ -127,8 +127,9 @@ def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
 def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed):
     operations = GeneratedHistory(seed)
     campus = operations.campus
-    for _ in range(100):
-        operations.step()
+    with operations.reporting_failures():
+        for _ in range(100):
+            operations.step()
     dropped_count = 0
     for term in [term for term in campus.history.terms.values() if term.closed_seq is None]:
         before = RequestHistory.of(campus.batches_after(0))

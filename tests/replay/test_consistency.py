@@ -73,7 +73,7 @@ def check_long_history(seed):
                 assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.probes())
                 coverage.add_restored(restored)
                 older = older.restored()
-    assert_same_answers(replay.history, older.history)
+        assert_same_answers({"a replay": replay, "older snapshots": older})
     coverage.add_history(operations)
     return coverage
 
@@ -101,7 +101,7 @@ def check_every_operation(seed, directory):
             expected.assert_matches(replay, campus.batches_after(expected.seq))
             quick_replays.assert_agree_with(replay.history, cluster.backup.log)
             if number % OPERATIONS_BETWEEN_QUERIES == 0:
-                assert_same_answers(replay.history, restored.history, caught_up.history)
+                assert_same_answers({"a replay": replay, "a new snapshot": restored, "an old snapshot": caught_up})
             if number % OPERATIONS_BETWEEN_SAMPLES == 0:
                 coverage.add_restored(restored)
         coverage.add_history(operations)
@@ -126,11 +126,13 @@ def run_one_operation(operations):
     operations.campus.wait(0)  # until the backup has caught up
 
 
+@pytest.mark.summary
 def test_those_operations_include_every_kind_of_event_amendment_and_failure(check_history):
     seen = {name for seed in SEEDS + LONG_SEEDS for name in check_history(seed).occurrences}
     assert REQUIRED - seen == set(), "these never happen; generate them, or choose other seeds"
 
 
+@pytest.mark.summary
 def test_every_field_of_every_event_and_saved_state_takes_two_values(check_history):
     constant = constant_fields([check_history(seed) for seed in SEEDS + LONG_SEEDS])
     assert sorted(constant - CONSTANTS.keys()) == [], "these never vary; generate values, or list them in CONSTANTS"

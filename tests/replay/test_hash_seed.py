@@ -1,32 +1,109 @@
-"""Servers run with different hash seeds, so the order of a set must never reach the log or a snapshot."""
+"""Servers differ in their hash seeds, time zones and caches. None of these may reach the log or a snapshot."""
 
 from __future__ import annotations
 
 import os
+import pickle
 import subprocess
 import sys
+import traceback
 
+import msgpack
+import pytest
+
+from projections.rooms.events import NAME
+from tests.property.bookings.histories import reporting_operations
+from tests.replay.bulk_history import BulkHistory
+from tests.replay.coverage import CONSTANTS, Coverage, largest_collections, named_record
+from tests.replay.differences import assert_equal
+from tests.replay.generated_history import GeneratedHistory
 from tests.waiting import WITHIN_S
 
-STEPS = 120
-PRINT_DIGESTS = f"""
-from es.log.snapshot import state_digest
-from tests.replay.generated_history import GeneratedHistory
-operations = GeneratedHistory(1)
-for step in range({STEPS}):
-    operations.step()
-    replay = operations.campus.replay
-    if step % 10 == 9:
-        print(replay.history.head.hash.hex(), state_digest(replay.state).hex(), state_digest(replay.history).hex())
-"""
+SEED, STEPS, STEPS_BETWEEN_SNAPSHOTS = 1, 120, 10
+RANDOM, BULK = f"seed {SEED}", "the bulk history"
+BULK_ARGUMENTS = {BULK: {}, "the bulk history with other rooms": {"seats": 60, "weeks": 14}}
+HISTORIES = (*BULK_ARGUMENTS, RANDOM)
+MEMBERS_MIN = 4
+"""Two hash seeds give a smaller set the same order too often."""
 
 
-def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed():
-    first, second = (
-        subprocess.check_output(
-            [sys.executable, "-c", PRINT_DIGESTS], env=os.environ | {"PYTHONHASHSEED": seed}, timeout=WITHIN_S
-        ).splitlines()
-        for seed in ("1", "2")
-    )
-    assert len(first) == STEPS // 10
-    assert first == second
+def record_history(name):
+    """Yield the operations of each step, and what they stored."""
+    history = GeneratedHistory(SEED) if name == RANDOM else BulkHistory(**BULK_ARGUMENTS[name])
+    steps = (history.step() for _ in range(STEPS)) if name == RANDOM else history.steps()
+    campus, seq, operation_count = history.campus, 0, 0
+    with reporting_operations(name, history.log):
+        for number, _ in enumerate(steps, 1):
+            stored = {}
+            for batch in campus.batches_after(seq):
+                for seq, entry in enumerate(batch.entries, batch.first_seq):
+                    body = named_record(entry) if entry.application == NAME else entry.body
+                    stored[f"event {seq} ({entry.type})"] = entry._replace(body=body)
+                    if campus.history.directory.time_zone_at(seq):  # otherwise the machine's zone applies
+                        stored[f"the local time of event {seq}"] = campus.history.moment(seq)
+                stored[f"the stored form of the batch up to event {seq}"] = batch.entries, batch.hash
+            if name != RANDOM or number % STEPS_BETWEEN_SNAPSHOTS == 0:
+                stored["the state's snapshot"] = snapshot_of(campus.replay.state)
+                stored["the read model's snapshot"] = snapshot_of(campus.history)
+            yield history.log[operation_count:], stored
+            operation_count = len(history.log)
+
+
+def snapshot_of(projection):
+    """Return a snapshot as lists, which show where it differs, and as bytes, which must be equal too."""
+    encoded = msgpack.packb(projection.to_plain())
+    return msgpack.unpackb(encoded, object_pairs_hook=list, strict_map_key=False), encoded
+
+
+def record_in_new_process(histories, **environ):
+    command = [sys.executable, "-m", __name__, *histories]
+    result = pickle.loads(subprocess.check_output(command, env=os.environ | environ, timeout=WITHIN_S))
+    if isinstance(result, Exception):
+        raise result
+    return result
+
+
+def record_or_return_error(histories):
+    try:
+        return {name: list(record_history(name)) for name in histories}
+    except Exception as error:  # noqa: BLE001 - the parent process raises it
+        # Pickling keeps an exception's notes, but not its traceback.
+        calls = "".join(traceback.format_tb(error.__traceback__, limit=-3))
+        failure = AssertionError(f"{error!r} with hash seed {os.environ['PYTHONHASHSEED']}\n{calls}")
+        failure.__notes__ = getattr(error, "__notes__", [])
+        return failure
+
+
+@pytest.fixture(scope="module")
+def recordings():
+    """The processes run the histories in opposite orders, so that each history finds other values in the caches."""
+    return {
+        "hash seed 1 in UTC-11": record_in_new_process(HISTORIES, PYTHONHASHSEED="1", TZ="WEST+11"),
+        "hash seed 2 in UTC+13": record_in_new_process(HISTORIES[::-1], PYTHONHASHSEED="2", TZ="EAST-13"),
+    }
+
+
+@pytest.mark.parametrize("history", HISTORIES)
+def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed(recordings, history):
+    (first_name, first), (second_name, second) = recordings.items()
+    assert len(first[RANDOM]) == STEPS
+    log = []
+    with reporting_operations(history, log):
+        for (operations, stored), (_, other) in zip(first[history], second[history], strict=True):
+            log += operations
+            for part in stored | other:
+                assert_equal(part, {first_name: stored.get(part), second_name: other.get(part)})
+
+
+def test_bulk_history_has_several_members_in_every_collection_of_every_event():
+    history, coverage = BulkHistory(), Coverage()
+    with reporting_operations(BULK, history.log):
+        list(history.steps())
+    coverage.add_log(history.campus)
+    sizes = largest_collections(coverage)
+    too_small = {field: size for field, size in sizes.items() if size < MEMBERS_MIN and field not in CONSTANTS}
+    assert too_small == {}, "give these more members in bulk_history.py"
+
+
+if __name__ == "__main__":
+    pickle.dump(record_or_return_error(sys.argv[1:]), sys.stdout.buffer)

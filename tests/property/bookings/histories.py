@@ -12,6 +12,7 @@ These properties are checked after each operation:
 from __future__ import annotations
 
 import os
+import re
 import time
 from collections import Counter
 from contextlib import contextmanager
@@ -43,6 +44,7 @@ from tests.prove.command import command, replay, start
 NAME = "property.bookings.histories"
 HISTORY_LENGTH = 50
 STEPS_BETWEEN_VIEWS = 10
+EMPTY_FIELD = re.compile(r", \w+=(None|False|''|\(\))")
 TERMS = {
     "spring": Term(date(2027, 2, 22), date(2027, 3, 26), ((date(2027, 3, 8), date(2027, 3, 12)),)),
     "evening": Term(date(2027, 2, 28), date(2027, 4, 1), ((date(2027, 3, 17), date(2027, 3, 17)),)),
@@ -56,6 +58,18 @@ WEIGHTS = {
     "reschedule_one_meeting": 3, "cancel_one_meeting": 3, "restore_meeting": 4,
     "undo": 5, "late_undo": 7, "change_term_dates": 5, "advance_clock": 5,
 }  # fmt: skip
+
+
+@contextmanager
+def reporting_operations(name, log):
+    """Add the name of a history and its operations so far to any exception."""
+    try:
+        yield
+    except Exception as error:
+        # Most fields of a command are empty, and would push the others out of a shortened line.
+        lines = [f"  {number}. {EMPTY_FIELD.sub('', operation)}" for number, operation in enumerate(log, 1)]
+        error.add_note("\n".join((f"{name}, last operation first:", *reversed(lines))))
+        raise
 
 
 class Correction(NamedTuple):
@@ -115,14 +129,8 @@ class History:
                 self.log[-1] = f"{kind} had no effect"
             return kind, has_changed
 
-    @contextmanager
     def reporting_failures(self):
-        """Add the seed and the steps so far to any exception."""
-        try:
-            yield
-        except Exception as error:
-            error.add_note("\n".join((f"seed {self.seed}:", *self.log)))
-            raise
+        return reporting_operations(f"seed {self.seed}", self.log)
 
     def _advance_clock(self):
         self.model = self.model.copy()

@@ -1,0 +1,186 @@
+"""A fixed history in which each collection in an event has many members, and single commands log many events.
+
+Random histories mostly change one thing at a time, and a set with one member has only one order.
+"""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+
+from projections.rooms import commands
+from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
+from projections.rooms.directory import events
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.domain.attribution import PROXY, Attribution
+from projections.rooms.domain.catalog import OwningFaculty, Room
+from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_rules import EVERYONE, REQUESTER_ROLE
+from tests.property.bookings.campus import OPERATOR, Campus, to_hours, to_weeks
+from tests.unit.rooms.directory.office import grant
+
+MEMBERS = range(6)
+EVA = "eva@example.edu"
+TERM, FIRST_MONDAY = "bulk", date(2031, 3, 3)
+
+
+def names(pattern):
+    return tuple(pattern.format(number) for number in MEMBERS)
+
+
+def day(week, weekday=0):
+    return str(FIRST_MONDAY + timedelta(weeks=week - 1, days=weekday))
+
+
+def named_texts(pattern):
+    return tuple(zip(names("field{}"), names(pattern), strict=True))
+
+
+LABELS, ACCOUNTS, CLASSES = names("label{}"), names("person{}@example.edu"), names("class {}")
+FACULTIES = tuple(OwningFaculty(number + 1, f"F{number + 1}") for number in MEMBERS)
+HOURS = to_hours([(weekday, 480, 600) for weekday in MEMBERS])
+PERIODS = tuple(Period(to_hours([(weekday, 480, 600)]), to_weeks([weekday + 2])) for weekday in MEMBERS)
+DATES = tuple((day(2, weekday), 720, 780) for weekday in MEMBERS)
+
+
+class BulkHistory:
+    """With other arguments, the same names stand for other rooms and dates, which exposes a cache keyed by name."""
+
+    def __init__(self, seats=40, weeks=15):
+        self._seats, self._weeks = seats, weeks
+        self.campus, self.log = Campus(FIRST_MONDAY - timedelta(7)), []
+
+    def steps(self):
+        """Send each command, and yield after it."""
+        for part in (self._directory, self._term, self._bookings, self._corrections, self._pending_requests):
+            for command in part():
+                self.log.append(str(command))
+                answer, seq = self.campus.send(command)
+                assert seq, answer
+                yield
+
+    def _directory(self):
+        faculty_ids = tuple(faculty_id for faculty_id, _ in FACULTIES)
+        roles = tuple(f"faculty:{faculty_id}" for faculty_id in faculty_ids)
+        kept, ended, revoked = (
+            [grant(name, *roles, creator=creator) for name in names(pattern)]
+            for pattern, creator in (("kept {}", EVA), ("ended {}", EVA), ("revoked {}", ""))
+        )
+        meanings = tuple(("Type", value, "lab") for value in names("value {}"))
+        changes = [
+            events.FormatLevelRaised(NEWEST_LEVEL),
+            events.TimeZoneChosen("America/Bogota"),
+            events.FacultiesAdded(tuple(map(tuple, FACULTIES))),
+            *map(events.GrantCreated, (*kept, *ended, *revoked)),
+            events.GrantsRevoked(tuple(link.id for link in revoked), "test"),
+            events.RolesAssigned(EVA, roles),
+            events.PersonRemoved(EVA, tuple(link.id for link in kept)),
+            *(events.KeyRevoked(role, "key") for role in roles),
+            events.ErasureOrdered(EVA, names("Name {}")),
+            events.ImportStarted("import", TERM, faculty_ids),
+            events.ImportAnswersSaved("header", faculty_ids, "", meanings, names("Title {}")),
+            events.MailPositionSaved("cluster", "a", 1, 1, 2, deferred=ACCOUNTS),
+        ]
+        return map(self._directory_change, changes)
+
+    def _term(self):
+        def classrooms(pattern, **fields):
+            return tuple(Room(name, "classroom", name[0], self._seats, LABELS, **fields) for name in names(pattern))
+
+        rooms = (
+            *(room for building in "ABCDE" for room in classrooms(building + "{}")),
+            *(room._replace(kind="lab") for room in classrooms("L{}")),
+            *classrooms("K{}", kept_for=FACULTIES),
+            Room("Hall", "classroom", "E", 240, parts=names("E{}")),
+        )
+        yield commands.OpenTerm("open", TERM, rooms + classrooms("R{}") + classrooms("X{}"), OPERATOR)
+        pauses = tuple((day(12, weekday), day(12, weekday), f"Holiday {weekday}") for weekday in MEMBERS)
+        yield commands.SetTermDates("dates", TERM, OPERATOR, day(1), day(self._weeks), pauses)
+        yield commands.SetTermRules(
+            "rules",
+            TERM,
+            OPERATOR,
+            open_to=EVERYONE,
+            hours=to_hours([(weekday, 420, 1_200) for weekday in MEMBERS]),
+            request_rooms=names("D{}") + names("R{}"),
+            without_approval=names("R{}"),
+            pending_max=len(MEMBERS),
+        )
+        yield self._request("first", None, planned="R0")  # a term without bookings would simply replace its list
+        renamed = tuple(zip(names("R{}"), names("S{}"), strict=True))
+        yield commands.OpenTerm("relist", TERM, rooms + classrooms("S{}"), OPERATOR, renamed)
+
+    def _bookings(self):
+        weekly = Requirements(
+            needs=LABELS,
+            wishes=tuple("ABCDEK"),
+            hours=HOURS,
+            also=names("Course {}"),
+            details=named_texts("detail {}"),
+            origin=named_texts("cell {}"),
+            accounts=ACCOUNTS,
+            assignments=tuple((account, *period) for account, period in zip(ACCOUNTS, PERIODS, strict=True)),
+            first=day(1, 2),
+        )
+        dated = Requirements(dates=DATES)
+        for number in MEMBERS:
+            yield self._request(CLASSES[number], weekly, planned=f"A{number}")
+            yield self._request(f"denied {number}", dated if number else weekly)._replace(classrooms=100)
+        yield self._request("many rooms", dated)._replace(classrooms=len(MEMBERS), labs=2 * len(MEMBERS))
+        yield commands.Release("many rooms", 1, OPERATOR, "test")
+        yield self._request("large", Requirements(50, hours=to_hours([(0, 1_080, 1_140)])))
+        yield self._request("returning", weekly, planned="K0")
+        yield commands.Release(
+            "returning", 1, OPERATOR, "test", by_import=True, attribution=Attribution(import_id="import")
+        )
+        yield commands.Reinstate("returning", 1, OPERATOR, "test", self.campus.history.seq, at=PERIODS)
+        yield self._request("ending", weekly, planned="K1")
+        yield commands.Release("ending", 1, OPERATOR, "test", at=PERIODS)
+
+    def _corrections(self):
+        def amend(scope, **values):
+            return self._correction(amendments=tuple(Amendment(1, name, **values) for name in CLASSES), **scope)
+
+        def moves(building, **times):
+            return tuple(
+                PlacementChange(1, CLASSES[each], f"A{each}", building and f"{building}{each}", **times)
+                for each in MEMBERS
+            )
+
+        yield self._correction(dismisses=tuple((1, name) for name in names("denied {}")))
+        yield self._correction(changes=moves("B", hours=HOURS[:-2], weeks=to_weeks([10])))
+        yield self._correction(closes=names("A{}"), changes=moves(None), at=PERIODS)
+        yield self._correction(reopens=names("A{}"))
+        yield self._correction(closures=tuple(RoomPeriod(room, True, HOURS) for room in names("L{}")))
+        yield amend({}, details=named_texts("new {}"), origin=named_texts("new {}"), needs=LABELS[1:], name="New")
+        yield amend({"since": day(3)}, accounts=names("substitute{}@example.edu"))
+        yield amend({"first": day(9), "last": day(9, 6)}, cancels=True)
+        yield amend({"first": day(2), "last": day(2, 6)}, dates=DATES)
+        for number in MEMBERS:
+            yield amend({"since": day(number + 3)}, seats=10 + number)
+
+    def _pending_requests(self):
+        """End several requests at once, in each way that there is."""
+        endings = [
+            self._directory_change(events.PersonRemoved(ACCOUNTS[0])),
+            self._correction(closes=names("D{}"), first=day(1, 1), last=day(1, 1)),
+            commands.CloseTerm(TERM, OPERATOR),
+        ]
+        for weekday, ending in enumerate(endings):
+            sender = Attribution(ACCOUNTS[weekday], PROXY, role=REQUESTER_ROLE)
+            requirements = Requirements(dates=((day(1, weekday), 900, 960),))
+            for room in names("D{}"):
+                request = self._request(self.campus.new_id(), requirements, planned=room, attribution=sender)
+                yield request._replace(program_id=0, accept=False)
+            assert self.campus.history.pending_request_count == len(MEMBERS)
+            yield ending
+
+    def _directory_change(self, change):
+        return ChangeDirectory(self.campus.new_id(), change, OPERATOR)
+
+    def _request(self, name, requirements, **fields):
+        return commands.Reserve(name, 1, "F1", 1, "P", TERM, 1, 0, fit=requirements, accept=True, **fields)
+
+    def _correction(self, **fields):
+        return self.campus.correction(TERM)._replace(**fields)
