@@ -183,8 +183,12 @@ def _describe_cause(
     elif rejection is not None and rejection.cause in (ROOM_CLOSED, BEGUN):
         lines.append(translate("mail.what.room_closed" if rejection.cause == ROOM_CLOSED else "mail.what.begun"))
     elif not is_personal:
-        who = person_in_words(history, cause.seq, translate) or role_in_words(history, cause.actor, translate)
-        lines.append(translate(f"mail.what.{notice.kind}", who=who))
+        # The message describes the net change of all its causes, so the last author alone would mislead.
+        authors = dict.fromkeys(
+            person_in_words(history, step.seq, translate) or role_in_words(history, step.actor, translate)
+            for step in (notice.causes if notice.kind == notices.CHANGED else [cause])
+        )
+        lines.append(translate(f"mail.what.{notice.kind}", who=", ".join(authors)))
     elif notices.is_by_instructor(cause):
         lines.append(translate("mail.what.by_instructor"))
     elif notice.kind != notices.CHANGED:

@@ -280,7 +280,7 @@ def test_each_room_of_a_corrected_allocation_has_its_own_history(tmp_path):
         return [tuple(map(record.get, fields.split())) for record in records("replay", data_dir, *options)]
 
     net_changes = "change changed change_reason", "--since", granted_seq
-    assert replay_fields(*net_changes) == [("moved", SWAPPED_US, "unused")]
+    assert replay_fields(*net_changes) == [("moved", MOVED_US, "repair")]
     assert replay_fields(*net_changes, "--room", C1) == [("moved", MOVED_US, "repair")]
     assert replay_fields(*net_changes, "--room", C2) == [("released", SWAPPED_US, "unused")]
     assert replay_fields(*net_changes, "--room", C3) == []

@@ -14,6 +14,7 @@ from projections.rooms.commands import (
     Answer,
     Change,
     CloseTerm,
+    CorrectPlacements,
     Release,
     SetTermDates,
 )
@@ -253,3 +254,11 @@ def test_title_adds_no_header(title):
     assert message.keys() == build_message(CONFIG, plain, (1,)).keys()
     assert message["Subject"].replace("= ?", "=?").split() == title.split()
     assert message.get_content().split() == title.split()
+
+
+def test_message_about_several_changes_names_all_their_authors(campus):
+    campus.book_course()
+    campus.move()
+    amendments, sender = (Amendment(1, "Calculus", seats=7),), OLGA._replace(name="Berta")
+    campus.do(CorrectPlacements("seats", TERM, OPERATOR, "enrollment", amendments=amendments, attribution=sender))
+    assert "Changed by Olga Núñez, Berta." in lines_of(campus.mail()[FACULTY])
