@@ -11,6 +11,7 @@ import traceback
 import msgpack
 import pytest
 
+from es.log.snapshot import encode_state
 from projections.rooms.events import NAME
 from tests.property.bookings.histories import reporting_operations
 from tests.replay.bulk_history import BulkHistory
@@ -43,16 +44,17 @@ def record_history(name):
                         stored[f"the local time of event {seq}"] = campus.history.moment(seq)
                 stored[f"the stored form of the batch up to event {seq}"] = batch.entries, batch.hash
             if name != RANDOM or number % STEPS_BETWEEN_SNAPSHOTS == 0:
-                stored["the state's snapshot"] = snapshot_of(campus.replay.state)
-                stored["the read model's snapshot"] = snapshot_of(campus.history)
+                stored["the state's snapshot"] = encode_state(campus.replay.state)
+                stored["the read model's snapshot"] = encode_state(campus.history)
             yield history.log[operation_count:], stored
             operation_count = len(history.log)
 
 
-def snapshot_of(projection):
-    """Return a snapshot as lists, which show where it differs, and as bytes, which must be equal too."""
-    encoded = msgpack.packb(projection.to_plain())
-    return msgpack.unpackb(encoded, object_pairs_hook=list, strict_map_key=False), encoded
+def with_decoded_snapshot(value):
+    """Precede a snapshot's bytes with its contents, which show where it differs."""
+    if not isinstance(value, bytes):
+        return value
+    return {"contents": msgpack.unpackb(value, object_pairs_hook=list, strict_map_key=False), "bytes": value}
 
 
 def record_in_new_process(histories, **environ):
@@ -92,7 +94,9 @@ def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed(recordings, his
         for (operations, stored), (_, other) in zip(first[history], second[history], strict=True):
             log += operations
             for part in stored | other:
-                assert_equal(part, {first_name: stored.get(part), second_name: other.get(part)})
+                if stored.get(part) != other.get(part):
+                    left, right = with_decoded_snapshot(stored.get(part)), with_decoded_snapshot(other.get(part))
+                    assert_equal(part, {first_name: left, second_name: right})
 
 
 def test_bulk_history_has_several_members_in_every_collection_of_every_event():
