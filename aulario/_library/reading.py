@@ -11,6 +11,7 @@ from aulario._library.following import EventChunk, is_at_end, read_events, requi
 from aulario._library.process import decode_events
 from aulario._library.results import Event
 from ops.config.cluster_options import ClusterOptions
+from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError
 from ops.log.local_log import LocalLog, empty_history
 from ops.log.log_coverage import incomplete_log_warning
@@ -22,6 +23,7 @@ from ops.log.subprocess_reader import call_in_child_process, iterate_in_child_pr
 from ops.services.client_calls.arguments import BookingsCall, EventsCall, MeetingsCall
 from ops.services.client_calls.listing import check_filters, list_bookings, list_meetings
 from ops.services.errors import InvalidInput
+from projections.rooms.history.store import RequestHistory
 
 
 @contextmanager
@@ -46,7 +48,7 @@ class Reader:
 
     def bookings(self, call: BookingsCall) -> list[dict[str, Any]]:
         if call.at is None:
-            history, _ = self.log.longest(require_current)
+            history = self._current_history()
             check_filters(history, call)
             return list_bookings(history, call)
         source = self._current_log()  # a past state is built in a child, so that its memory is returned
@@ -57,8 +59,7 @@ class Reader:
         if call.at is not None and (history := self.log.kept()):
             with suppress(InvalidInput):  # the event or the booking may be newer than this history
                 return list_meetings(call, history)
-        history, _ = self.log.longest(require_current)
-        return list_meetings(call, history)
+        return list_meetings(call, self._current_history())
 
     def next_events(self, call: EventsCall) -> list[Event]:
         """Answer a program that still runs the client of release 0.5.0, which knows no chunks and no new errors."""
@@ -81,6 +82,11 @@ class Reader:
         if chunk := next(chunks, None):
             self._event_chunks = chunks
         return chunk
+
+    def _current_history(self) -> RequestHistory:
+        history, _ = self.log.longest(require_current)
+        set_logged_zone(history.directory.time_zone)  # a restore may have removed it
+        return history
 
     def _current_log(self) -> LogSource:
         with self.log.select() as source:

@@ -81,7 +81,7 @@ class Writer(Reader):
 
     def load_settings(self) -> Sender:
         self.cluster = self.cluster._replace(cached_configuration=None).with_cached_configuration()
-        sender = Sender.for_command(current_configuration(self.cluster))
+        sender = Sender.for_command(current_configuration(self.cluster, self.log))
         if key := self._operator or sender.caller.operator:
             sender.caller = sender.caller._replace(key=key)
             sender.security_for_servers(key)  # report a missing key at once

@@ -110,9 +110,10 @@ class LocalLog:
 
     def _update(self, source: LogSource) -> RequestHistory:
         history, self._history = self._history or empty_history(), None  # a failure may leave it half updated
+        history.zone = initial_zone()  # the configuration may have changed
         self._file_version = _file_version(source.data_dir)
         self._history = history = _read_history(source, history)
-        if history.directory.time_zone:
+        if history.directory.time_zone:  # a log that lags must not clear the zone that the servers reported
             set_logged_zone(history.directory.time_zone)
         return history
 

@@ -24,7 +24,7 @@ def read_program_ids(data: Path) -> dict[int, ProgramIds]:
             for batch in log.batches(1):
                 for entry in batch.entries:
                     if entry.type == "ProgramRegistered":
-                        faculty_id, program_id, name = entry.body[:3]
+                        faculty_id, program_id, name, *_ = entry.body
                         registered_names.setdefault((faculty_id, program_id), name)
                     elif entry.type == "ProgramAliased":
                         faculty_id, alias, program_id = entry.body

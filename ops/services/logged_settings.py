@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from es.errors import LogError
 from nodes.config.cluster import ClusterConfig, LoggedSettings, ServerConfig
@@ -12,6 +13,9 @@ from ops.cluster.status_polling import fetch_server_statuses, fetch_status
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError
+
+if TYPE_CHECKING:
+    from ops.log.local_log import LocalLog
 
 
 def fetch_logged_settings(config: ClusterConfig) -> LoggedSettings | None:
@@ -47,8 +51,11 @@ def describe_keys_ended_by_activation(config: ClusterConfig) -> list[str]:
     ]
 
 
-def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
-    """Load a cluster's configuration with the settings of its servers or, if they are down, of the local log."""
+def current_configuration(cluster: ClusterOptions, log: LocalLog | None = None) -> ClusterConfig:
+    """Load a cluster's configuration with the settings of its servers or, if they are down, of the local log.
+
+    A caller that also reads the history passes its `log`, so that it is replayed only once.
+    """
     config = cluster.load_configuration()
     settings = fetch_logged_settings(config)
     if settings is None:
@@ -56,8 +63,9 @@ def current_configuration(cluster: ClusterOptions) -> ClusterConfig:
         from ops.log.local_log import LocalLog
         from ops.log.logged_settings import logged_settings_from_history
 
+        log = log or LocalLog(cluster.load_configuration, cluster.data_dir)
         with suppress(OperationError, LogError, OSError):
-            settings = logged_settings_from_history(LocalLog(cluster.load_configuration, cluster.data_dir).stored())
+            settings = logged_settings_from_history(log.stored())
     settings = settings or LoggedSettings()
     set_logged_zone(settings.time_zone)
     return replace(config, logged=settings)

@@ -99,7 +99,9 @@ def requested_break_name(booking: Booking) -> str | None:
     return None if term_break is None else term_break.name
 
 
-def plan_answer(booking: Booking, actor: Actor, *, approve: bool, reason: str = "", room: str = "") -> PlannedAnswer:
+def plan_answer(
+    history: RequestHistory, booking: Booking, actor: Actor, *, approve: bool, reason: str = "", room: str = ""
+) -> PlannedAnswer:
     """Plan the answer to a pending request, optionally with another room. Raises InvalidAnswer or Forbidden."""
     role = actor.role_for([booking.faculty_id])
     if not approve and (problem := find_name_error(reason)):
@@ -108,16 +110,15 @@ def plan_answer(booking: Booking, actor: Actor, *, approve: bool, reason: str = 
     rooms = booking.term.catalog.names(tuple(placement.room for placement in booking.placements))
     if not approve or not room or room in rooms or booking.ended_seq or booking.revision_seqs:
         return PlannedAnswer(booking.number, role, answer)
-    _check_other_room(booking, role, room)
+    _check_other_room(history, booking, role, room)
     # A repeated answer gets the same id, so the primary recognizes the move as a retry.
     move_id = str(uuid5(NAMESPACE_OID, f"{booking.number} {room}"))
     move = PlacementsRequest(move_id, booking.term.name, OTHER_ROOM, changes=(Change(*booking.key, rooms[0], room),))
     return PlannedAnswer(booking.number, role, answer, move)
 
 
-def _check_other_room(booking: Booking, role: Principal, room: str) -> None:
-    catalog, history = booking.term.catalog, booking.history
-    assert isinstance(history, RequestHistory)
+def _check_other_room(history: RequestHistory, booking: Booking, role: Principal, room: str) -> None:
+    catalog = booking.term.catalog
     if room not in (current_room.id for current_room in catalog.current_rooms):
         raise InvalidAnswer(commands.NO_SUCH_ROOM, f"the term has no room {room}; see `aulario room list`")
     position = catalog.ids.index(room)

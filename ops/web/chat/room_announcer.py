@@ -179,7 +179,7 @@ class RoomAnnouncer:
         if event.type == "Corrected":
             return self._correction_announcements(event, translate)
         [step] = self._follower.history.steps_at(event.seq)
-        if not _is_announced(step.after):
+        if not _is_announced(self._follower.history, step.after):
             return {}
         booking, schedule, term = step.after, schedule_of_booking(step.after), step.after.term.name
         rooms = self._format_room_names(term, [placement.room for placement in schedule.placements])
@@ -197,7 +197,7 @@ class RoomAnnouncer:
         rescheduled = defaultdict[str, list[str]](list)
         for revision in revisions_at(self._follower.history, event.seq):
             booking = self._follower.history.booking_by_number(revision.request, event.seq)
-            if not _is_announced(booking):
+            if not _is_announced(self._follower.history, booking):
                 continue
             if is_by_instructor(booking.step_at(event.seq)):
                 reason = ""  # the note is for the faculty, and anyone can join a group
@@ -266,10 +266,8 @@ class RoomAnnouncer:
         )
 
 
-def _is_announced(booking: Booking) -> bool:
+def _is_announced(history: RequestHistory, booking: Booking) -> bool:
     """Return whether a booking is for the chat, which anyone can read. A requester's belongs to no program's group."""
-    history = booking.history
-    assert isinstance(history, RequestHistory)
     rules = history.rules(booking.term.name, booking.seq)
     return not booking.owner and not (rules and rules.is_being_prepared)
 

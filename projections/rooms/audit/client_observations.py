@@ -99,7 +99,7 @@ def expected_log_facts(seen: Seen) -> ReceiptMatchKey:
     """Return the facts that the log must contain for a result that a client observed."""
     match seen:
         case ObservedTermChange():
-            moves = tuple((move.faculty_id, move.transaction_id, move.room, move.to) for move in seen.changes)
+            moves = tuple((faculty, transaction, room, to) for faculty, transaction, room, to, *_ in seen.changes)
             return ReceiptMatchKey(SETTLED, seen.term, moves)
         case ObservedTermClose():
             return ReceiptMatchKey("TermClosed", seen.term, (seen.classrooms, seen.labs, seen.holds))

@@ -34,7 +34,8 @@ def amends_own_class(state: WriteModel, command: Any, account: str) -> bool:
         return False
     if command.closes or command.reopens or command.closures or command.changes or command.dismisses:
         return False
-    outcome = find_outcome(state, command.amendments[0].faculty_id, command.amendments[0].transaction_id)
+    faculty_id, transaction_id, *_ = command.amendments[0]
+    outcome = find_outcome(state, faculty_id, transaction_id)
     return outcome is not None and account in outcome.fit.instructors
 
 
@@ -78,7 +79,8 @@ def _only_cancels(command: CorrectPlacements, effect: BookingEffect, day: str) -
     old, calendar = effect.old_requirements, effect.calendar
     if effect.added or effect.moved or not old.hours:
         return False
-    cancellation = Amendment(command.amendments[0].faculty_id, command.amendments[0].transaction_id, cancels=True)
+    faculty_id, transaction_id, *_ = command.amendments[0]
+    cancellation = Amendment(faculty_id, transaction_id, cancels=True)
     if not command.exact:
         return command.amendments[0] == cancellation and command.first == command.last == day
     # Only an exact correction can cancel a booking's only meeting.

@@ -44,9 +44,9 @@ def bookings_named_by(command: Release | Correct | CorrectPlacements) -> list[tu
     """Return the faculty id and transaction id of each booking that a command changes."""
     if isinstance(command, Release):
         return [(command.faculty_id, command.transaction_id)]
-    keys = [(change.faculty_id, change.transaction_id) for change in command.changes]
+    keys = [(faculty_id, transaction_id) for faculty_id, transaction_id, *_ in command.changes]
     if isinstance(command, CorrectPlacements):
-        keys += [(amendment.faculty_id, amendment.transaction_id) for amendment in command.amendments]
+        keys += [(faculty_id, transaction_id) for faculty_id, transaction_id, *_ in command.amendments]
     return list(dict.fromkeys(keys))
 
 

@@ -58,7 +58,7 @@ from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 
-_REQUIREMENT_FIELDS: Final = ("seats", "needs", "wishes", "hours", "group", "weeks", "also", "extra")
+_REQUIREMENT_FIELDS: Final = events.Reserved._fields[events.Reserved._fields.index("seats") :]
 
 
 @dataclass(slots=True, frozen=True)

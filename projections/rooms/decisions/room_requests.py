@@ -225,7 +225,7 @@ def is_allowed_for_owner(state: WriteModel, command: Any, owner: str) -> bool:
     elif type(command) is CorrectPlacements:
         if command.closes or command.reopens or command.closures or command.changes or command.dismisses:
             return False
-        transactions = [(amendment.faculty_id, amendment.transaction_id) for amendment in command.amendments]
+        transactions = [(faculty_id, transaction_id) for faculty_id, transaction_id, *_ in command.amendments]
     else:
         return False
     keys = [(faculty_id, request_id_of(transaction_id)) for faculty_id, transaction_id in transactions]

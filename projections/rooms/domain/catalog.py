@@ -99,7 +99,7 @@ PLAIN_FIELDS: Final = 4
 
 def serialize_rooms_v1(rooms: Iterable[Room]) -> CatalogRows:
     """Serialize rooms in the version 1 format, which omits labels, joined rooms and faculty restrictions."""
-    return CatalogRows(tuple((room.id, room.kind, room.building, room.seats) for room in rooms))
+    return CatalogRows(tuple((room_id, kind, building, seats) for room_id, kind, building, seats, *_ in rooms))
 
 
 def serialize_rooms(rooms: Sequence[Room], missing: Iterable[int]) -> CatalogRows:

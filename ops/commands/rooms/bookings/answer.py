@@ -90,7 +90,7 @@ def reject(requests: tuple[str, ...], reason: str, principal: Principal, cluster
 
 def _answer(
     requests: Sequence[str],
-    plan: Callable[[Booking, Actor], PlannedAnswer],
+    plan: Callable[[RequestHistory, Booking, Actor], PlannedAnswer],
     principal: Principal,
     cluster: ClusterOptions,
     output: str,
@@ -105,7 +105,7 @@ def _answer(
     for number, booking in bookings.items():
         rows.append({"request": number, "title": booking.name, "owner": booking.owner})
         try:
-            answers.append(plan(booking, Actor.with_key(principal)))
+            answers.append(plan(history, booking, Actor.with_key(principal)))
         except InvalidAnswer as error:
             problem = f"could not answer request {number}: {error.values['problem']}"
             raise OperationError(printable_text(problem), REFUSED) from None

@@ -86,7 +86,8 @@ def release(
       aulario release 362546fd --faculty 1 --on 2026-10-14 --reason "conference"
       aulario release 362546fd --faculty 1 --room B-201 --reason "group canceled"
     """
-    config, sender = current_configuration(cluster), SubmissionOptions(principal, cluster, output, is_dry_run)
+    config = current_configuration(cluster, local_log(cluster))
+    sender = SubmissionOptions(principal, cluster, output, is_dry_run)
     attempt, (days, during) = sender.attempt(reason, change_id, read_seq), limits.parse()
     part = BookingRelease(days=days, during=during, rooms=(room,) if room else ())
     history, is_abbreviated = RequestHistory(), may_be_abbreviated(transaction)

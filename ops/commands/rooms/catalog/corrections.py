@@ -306,7 +306,7 @@ def _draft_room_correction(
     **changes: Any,
 ) -> CorrectionDraft:
     """Plan a correction of some rooms. `changes` are fields of `TermCorrection`. Raise OperationError."""
-    config, sender = current_configuration(options.cluster), options.submission_options
+    config, sender = current_configuration(options.cluster, local_log(options.cluster)), options.submission_options
     attempt, (days, during) = options.attempt(), limits.parse()
     correction = TermCorrection(term=config.current_term if term is None else term, days=days, during=during, **changes)
     history = local_log(options.cluster).current()

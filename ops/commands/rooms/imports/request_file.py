@@ -110,7 +110,7 @@ def import_request_file(
     if options.keep_columns and not options.columns:
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    config, assume_yes = current_configuration(cluster), options.yes
+    config, assume_yes = current_configuration(cluster, local_log(cluster)), options.yes
     term, log = config.current_term if term is None else term, local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
     try:

@@ -58,7 +58,7 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
     cluster_flags = cluster.cluster_flag
     validate_request(request, principal)
     options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster, output)
-    config = current_configuration(cluster)
+    config = current_configuration(cluster, local_log(cluster))
     if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _describe_closing_effect(name, cluster)):
         echo(effect, err=True)
         ask_confirmation(f"Close term {printable_text(name)} permanently? It cannot be reopened.", yes=False)

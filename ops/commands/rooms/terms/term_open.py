@@ -122,7 +122,7 @@ def open_term(
       aulario term open 2026-2 --rooms rooms.xlsx --dir cluster
       aulario term open 2026-2 --rooms rooms.csv --kind "Workshop=lab" --yes -o json
     """
-    config = current_configuration(cluster)
+    config = current_configuration(cluster, local_log(cluster))
     faculties = config.faculty_names()
     room_import = read_room_file(file, faculties, ask=not yes, **read_options)
     if output != JSON:

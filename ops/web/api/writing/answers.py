@@ -131,7 +131,9 @@ def _plan(call: Call, booking: Booking, answer: HoldAnswer, field_prefix: str = 
         raise invalid_field_error(field_prefix + "accept", "an approval takes no reason, and a rejection no room")
     reason = validate_name(f"{field_prefix}reason", answer.reason) if answer.reason else ""
     try:
-        return plan_answer(booking, call.person.actor, approve=answer.accept, reason=reason, room=answer.room or "")
+        return plan_answer(
+            call.api.history, booking, call.person.actor, approve=answer.accept, reason=reason, room=answer.room or ""
+        )
     except InvalidAnswer as error:
         raise input_error(error, field_prefix) from None
 

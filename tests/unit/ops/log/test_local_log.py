@@ -14,6 +14,8 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.local_log import LocalLog
 from ops.log.log_point import SequencePoint
 from ops.log.log_source import LogSource
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised, TimeZoneChosen
 from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
@@ -97,3 +99,16 @@ def test_past_meetings_follow_a_log_that_grows_and_is_then_restored(tmp_path, ba
         assert (rooms("section-5-", batches[3]), rooms("section-5-", batches[-1])) == (set(), {"A-6"})
         replace_log(tmp_path / "log", book_sections(3, "B-{}"))
         assert rooms("section-0-", batches[3]) == {"B-1"}
+
+
+def test_restore_of_a_log_without_a_zone_ends_the_logged_zone(tmp_path):
+    campus = Campus(40)
+    campus.book("Algebra", *MO_WE)
+    backup = list(campus.batches)
+    for name, record in (("level", FormatLevelRaised(4)), ("zone", TimeZoneChosen("Pacific/Marquesas"))):
+        campus.do(ChangeDirectory(name, record, "operator:ana"))
+    with aulario.open_log(store(tmp_path / "log", campus.batches)) as log:
+        assert f"{log.bookings(include_ended=True)[0].meetings[0].start:%z}" == "-0930"
+        replace_log(tmp_path / "log", backup)
+        with aulario.open_log(tmp_path / "log") as new_reader:
+            assert log.bookings(include_ended=True) == new_reader.bookings(include_ended=True)

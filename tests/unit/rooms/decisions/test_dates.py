@@ -22,6 +22,9 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.decisions import replacement_rooms
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges
@@ -441,3 +444,12 @@ def test_utilization_is_prorated_over_the_dates():
         (120 * 14 // 16, 3_600 * 14 // 16),
         (120 * 2 // 16, 3_600),
     ]
+
+
+def test_conditional_correction_takes_plain_tuples():
+    campus = Campus(40, 40)
+    campus.do(ChangeDirectory("level", FormatLevelRaised(POSITIONS_LEVEL), ANA))
+    campus.book("Algebra", *MO_WE)
+    campus.correct(changes=((1, "Algebra", "A-1", "A-2"),), read_seq=campus.history.seq)
+    campus.correct(amendments=((1, "Algebra", 20),), read_seq=campus.history.seq)
+    assert (campus.days_in("Algebra", "A-1"), campus.query.sections[0].fit.seats) == ([], 20)

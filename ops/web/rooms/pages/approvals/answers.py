@@ -77,7 +77,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
         planned = []
         for booking in bookings:
             try:
-                planned.append(plan_answer(booking, person.actor, approve=approve, reason=reason, room=room))
+                planned.append(
+                    plan_answer(follower.history, booking, person.actor, approve=approve, reason=reason, room=room)
+                )
             except InvalidAnswer as error:
                 form_url = request_url(booking.number) if len(bookings) == 1 else "/hoy"
                 return _redirect_unchanged(form_url, translate(f"approvals.invalid.{error.code}", room=room))
