@@ -308,3 +308,28 @@ def test_refusal_does_not_settle_an_import_whose_response_was_lost(token, start_
         assert [booking.program for booking in client.bookings(term=term)] == ["Art"]
         with pytest.raises(aulario.Refused, match="the term is closed"):
             client.import_sections(term, rows)
+
+
+@pytest.mark.usefixtures("writer")
+@pytest.mark.parametrize(("has_newer_list", "seats"), [(True, 20), (False, 10)])
+def test_abandoned_import_does_not_overwrite_a_newer_list(api, token, term, monkeypatch, has_newer_list, seats):
+    resumed, ended = threading.Event(), threading.Event()
+    row = {"id": "art", "faculty": 1, "program": "Art", "hours": "Mo 8-10"}
+
+    def import_after_hanging(*arguments):
+        try:
+            assert resumed.wait(WITHIN_S)
+            return section_import.import_sections(*arguments)
+        finally:
+            ended.set()
+
+    monkeypatch.setattr("ops.web.api.writing.section_import_job.import_sections", import_after_hanging)
+    monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0)
+    reply = api.call("PUT", f"/terms/{term}/sections", {"sections": [row | {"seats": 10}]}, token=token)
+    assert reply.json["code"] == "IN_PROGRESS"
+    with aulario.connect(api.directory) as client:
+        if has_newer_list:
+            client.import_sections(term, [row | {"seats": 20}])
+        resumed.set()
+        assert ended.wait(WITHIN_S)
+        assert [booking.seats for booking in client.bookings(term=term)] == [seats]

@@ -79,7 +79,8 @@ class RunningImports:
 
     async def start_and_wait(self, key: bytes, job: SectionImport) -> ImportResult:
         """Start an import unless one with this key exists, and wait for it. Raises ApiError."""
-        task = self._imports_by_key[key][1] if key in self._imports_by_key else self._start_import(key, job)
+        running_job, task = self._imports_by_key.get(key) or (job, self._start_import(key, job))
+        running_job.call = job.call
         await asyncio.wait([task], timeout=WAIT_S)
         if not task.done():
             raise unavailable_error("the import is still running", "IN_PROGRESS")

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Collection
-from typing import NamedTuple
+from dataclasses import dataclass
 
 from starlette.concurrency import run_in_threadpool
 
@@ -18,11 +19,13 @@ from ops.web.actions.commands import sender_for_user
 from ops.web.actions.followed_log import FollowedLog
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden_error, unauthorized_error, unavailable_error
+from ops.web.forked_workers import TIME_LIMIT_S
 from projections.rooms.directory.commands import INVALID_GRANT
 
 
-class SectionImport(NamedTuple):
-    """A list that its caller may send for the faculties that it names."""
+@dataclass
+class SectionImport:
+    """A list that its caller may send for the faculties that it names. `call` is its latest repetition."""
 
     call: Call
     sections: SectionsToImport
@@ -40,8 +43,10 @@ class SectionImport(NamedTuple):
         sender = None if self.is_preview else sender_for_user(api.config, api.follower, person)
         log = FollowedLog(api.config, api.follower, api.workers)
         sent_counts: list[int] = []
+        loop, earlier_imports = asyncio.get_running_loop(), self._latest_imports()
 
         def on_send(request_count: int) -> None:
+            asyncio.run_coroutine_threadsafe(self._refuse_if_abandoned(earlier_imports), loop).result(TIME_LIMIT_S)
             self.call.record_in_audit_trail("sent a list of requests", term=self.term, requests=request_count)
             sent_counts.append(request_count)
 
@@ -53,6 +58,16 @@ class SectionImport(NamedTuple):
             problem = error if isinstance(error, ApiError) else import_error(error)
             problem.follows_changes = bool(sent_counts)
             raise problem from None
+
+    async def _refuse_if_abandoned(self, earlier_imports: list[str | None]) -> None:
+        """Stop an import whose caller left while this process hung, because it could overwrite a newer list."""
+        positions = self.call.api.follower.positions
+        is_current = not positions.is_started or await positions.confirm()
+        if (not is_current or self._latest_imports() != earlier_imports) and await self.call.request.is_disconnected():
+            raise unavailable_error("another import may have started while this one was planned")
+
+    def _latest_imports(self) -> list[str | None]:
+        return [self.call.api.history.directory.latest_imports.get((self.term, each)) for each in self.faculty_ids]
 
     def _get_actor(self) -> Actor:
         return self.call.without_revoked_principals().person.actor
