@@ -83,12 +83,13 @@ def _free_rooms(kind: str, title: str) -> Panel:
 
 
 def _rooms_by_state(kind: str, title: str) -> Panel:
-    query = Query(_rooms(f'kind="{kind}", state!="mobile"', "cluster, term, state"), "{{term}} {{state}}")
+    rooms = _rooms(f'kind="{kind}", state!="mobile"', "cluster, term, state")
+    query = Query(f'label_replace({rooms}, "state", "unused", "state", "free")', "{{term}} {{state}}")
     description = (
         "Rooms by term and state, according to the primary. Held and confirmed rooms are taken for the whole week, "
         "and shared ones at some hours. A term's states add up to all its rooms of this kind."
     )
-    colors = {"free": GOOD, "held": FAIR, "confirmed": NEUTRAL, "shared": "purple", "closed": MISSING}
+    colors = {"unused": GOOD, "held": FAIR, "confirmed": NEUTRAL, "shared": "purple", "closed": MISSING}
     return Panel(title, description, COUNT, (query,), no_data=_NO_ROOMS, ranked=True, colors=colors)
 
 

@@ -306,7 +306,7 @@ def test_room_panel_ignores_a_deposed_primary_that_still_reports_as_primary(chec
         inputs += server(name, "primary", epoch=epoch)
         inputs.append(series("aulario_rooms", f"server-{name}", f"{free}x5", term="t", kind="classroom", state="free"))
         inputs.append(series("aulario_average_free_rooms", f"server-{name}", f"{free}x5", term="t", kind="classroom"))
-    check("5s", inputs, [shows("allocation: Classrooms", 20, (0, {"term": "t", "state": "free"}))], rules=True)
+    check("5s", inputs, [shows("allocation: Classrooms", 20, (0, {"term": "t", "state": "unused"}))], rules=True)
     check("5s", inputs, [shows("allocation: Free classrooms, weekday average", 20, (0, {"term": "t"}))], rules=True)
 
 
@@ -316,7 +316,7 @@ def test_rooms_are_not_added_across_terms(check):
         for kind in ("classroom", "lab"):
             inputs.append(series("aulario_rooms", "server-a", f"{free}x5", term=term, kind=kind, state="free"))
             inputs.append(series("aulario_average_free_rooms", "server-a", f"{free}x5", term=term, kind=kind))
-    spring, autumn, free = {"term": "spring"}, {"term": "autumn"}, {"state": "free"}
+    spring, autumn, free = {"term": "spring"}, {"term": "autumn"}, {"state": "unused"}
     expectations = []
     for tile, graph in (("Free classrooms, weekday average", "Classrooms"), ("Free labs, weekday average", "Labs")):
         expectations.append(shows(f"allocation: {tile}", 20, (380, spring), (12, autumn)))
