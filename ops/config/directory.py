@@ -119,11 +119,11 @@ def find_enclosing_cluster() -> Path | None:
 
 
 def missing_cluster_error(directory: Path, remedy: str = "") -> ConfigError:
-    """Return the error for a directory without a cluster. Inside a cluster, the right `--dir` replaces `remedy`."""
+    """Return the error for a directory without a cluster. It also names the cluster of the working directory."""
+    parts = [f"there is no cluster in {directory}: aulario.toml is missing", remedy]
     if enclosing := find_enclosing_cluster():
-        remedy = f"for the cluster of the working directory, pass {pasteable_option('--dir', enclosing)}"
-    problem = f"there is no cluster in {directory}: aulario.toml is missing"
-    return ConfigError("", f"{problem}; {remedy}" if remedy else problem)
+        parts.append(f"the working directory is in a cluster ({pasteable_option('--dir', enclosing)})")
+    return ConfigError("", "; ".join(filter(None, parts)))
 
 
 def _path_exists(path: Path) -> bool:

@@ -126,4 +126,4 @@ def test_command_inside_a_cluster_finds_it_or_names_its_directory(tmp_path, subd
     run = partial(aulario, cwd=tmp_path / "campus" / subdirectory)
     for command in ("status", "witness", "audit check"):
         process = run(*command.split())
-        assert (process.returncode, f"pass --dir {tmp_path / 'campus'}\n" in process.stderr) == (2, True)
+        assert (process.returncode, f"(--dir {tmp_path / 'campus'})\n" in process.stderr) == (2, True)
