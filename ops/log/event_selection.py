@@ -73,7 +73,7 @@ class EventSelection:
         """Return the id of the import that has this id, or an event with this number."""
         history = self.history
         known_ids = set(map(self._import_of, history.event_seqs(types=["ImportStarted"])))
-        known_ids.update(attribution.import_id or None for attribution in history.attributions.values)
+        known_ids.update(attribution.import_id or None for _, attribution in history.attributed_events())
         if text in known_ids:
             return text
         is_event = re.fullmatch(r"\d{1,18}", text) and 1 <= int(text) <= history.seq

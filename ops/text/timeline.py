@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from ops.text.actors import person_in_words, role_in_words
-from ops.text.effects import effects_in_words
+from ops.text.effects import effects_in_words, move_in_words
 from ops.text.placements import schedule_in_words
 from ops.text.reasons import translated_reason
 from ops.text.requests import request_in_words
@@ -28,7 +28,9 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def step_in_words(step: BookingStep, translate: Translations, now: Moment | None = None) -> list[str]:
+def step_in_words(
+    step: BookingStep, translate: Translations, now: Moment | None = None, *, moves_first: bool = False
+) -> list[str]:
     """Return phrases for what a step changed, such as `Nogal 101 instead of Ceiba 102, October 14 to 23`.
 
     With `now`, they leave out the meetings that have ended by then.
@@ -38,6 +40,9 @@ def step_in_words(step: BookingStep, translate: Translations, now: Moment | None
         effect = net_effect(step, now)
         # A missing or small room may be older than this step; a room that it took away is among the moves.
         phrases = list(effects_in_words(effect._replace(unplaced=None, over_capacity=()), translate))
+        if moves_first:
+            moves = {move_in_words(move, translate) for move in effect.moved if move.to}
+            phrases.sort(key=lambda phrase: phrase not in moves)
         return [phrase for phrase in phrases if phrase != translate("effects.stays")] or phrases
     if not (had_meetings or has_meetings):
         return [translate("request.dismissed")] if step.kind == DISMISSED else []

@@ -414,7 +414,7 @@ def _find_causing_step(change: str, steps: Sequence[tuple[RoomVersion, RoomVersi
         assigns_new_room = bool(new_rooms.intersection(after.positions).difference(before.positions))
         return creates_booking, assigns_new_room, kind == change, kind not in (AMENDED, RENAMED), after.seq
 
-    _, version = max(without_undone_steps(steps) or steps, key=relevance)
+    _, version = max(without_undone_steps(steps, rooms_only=change not in (ADDED, AMENDED)) or steps, key=relevance)
     return version.step
 
 

@@ -12,8 +12,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
-from projections.rooms.history.store import RequestHistory, TermRoomHistory
-from projections.rooms.queries.effects import effects_of_event
+from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
 from projections.rooms.queries.timetable import listed_names
 
 
@@ -62,6 +61,8 @@ class EventFilter:
         if note.type == Corrected.__name__ and any(self.revised_requests(seq)):
             return True
         term = dict(note.body).get("term", "")
+        if self._alters_past:
+            return note.type == TermDated.__name__ and self._redates_past(history.terms[term], seq)
         if self._faculty_id is not None or self._program is not None or not self._room_positions_by_term.get(term):
             return False
         return self._matches_term_event(note.type, history.terms[term], seq)
@@ -107,8 +108,17 @@ class EventFilter:
         return bool(booking.step_at(booking.seq).effect().past)
 
     def _redates_past(self, term: TermRoomHistory, seq: int) -> bool:
-        had_dates = term.calendar_at(seq - 1) is not None
-        return had_dates and any(effect.past for effect in effects_of_event(self._history, seq))
+        if term.calendar_at(seq - 1) is None:
+            return False
+        bookings = filter(self._is_candidate, self._history.bookings_in_rooms(term, at=seq))
+        effects = (each.step_at(seq).effect() for each in bookings if each.state == CONFIRMED or each.release)
+        return any(
+            self._day in (None, meeting.day) and meeting in effect.past
+            for effect in effects
+            for room, when in (*effect.removed, *effect.added)
+            if self.room is None or term.position_of(room or "") in self._room_positions_by_term[term.name]
+            for meeting in when.occurrences()
+        )
 
     def _matches_request_event(self, booking: Booking) -> bool:
         if self.room is None and self._day is None:
@@ -149,9 +159,7 @@ class EventFilter:
         return self._includes_day(booking.term.name, times, is_weekly(booking.hours))
 
     def _matches_term_event(self, event_type: str, term: TermRoomHistory, seq: int) -> bool:
-        if self._alters_past and not (event_type == TermDated.__name__ and self._redates_past(term, seq)):
-            return False
-        if (self._term is not None or self._alters_past) and self.room is None and self._day is None:
+        if self._term is not None and self.room is None and self._day is None:
             return True
         if event_type == Corrected.__name__:
             return self._matches_closure(term.name, seq)

@@ -114,11 +114,13 @@ def room_versions(booking: Booking, *, is_complete: bool = False) -> list[RoomVe
     return versions
 
 
-def without_undone_steps(steps: Sequence[tuple[RoomVersion, RoomVersion]]) -> list[tuple[RoomVersion, RoomVersion]]:
+def without_undone_steps(
+    steps: Sequence[tuple[RoomVersion, RoomVersion]], *, rooms_only: bool
+) -> list[tuple[RoomVersion, RoomVersion]]:
     """Drop each run of (before, after) steps that leads back to an earlier version, such as a move and its undo."""
 
     def contents(version: RoomVersion) -> object:
-        return version.names(), version.rooms, version.placements, version.fit
+        return version.names(), version.rooms, version.placements, None if rooms_only else version.fit
 
     steps_by_result: dict[object, tuple[RoomVersion, RoomVersion] | None] = {contents(steps[0][0]): None}
     for before, after in steps:

@@ -34,7 +34,7 @@ from projections.rooms.domain.meeting_times import format_hours_compactly, parse
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
+from projections.rooms.queries.allocations import ADDED, CLOSED, MOVED, Allocation, AllocationChange
 from projections.rooms.queries.request_schedules import (
     Schedule,
     past_placements_of,
@@ -327,9 +327,11 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
 def _change_row(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
     from ops.text.timeline import step_in_words  # slow to import, and needed only for changes
 
+    # The author moved the booking, and a narrow terminal shows only the first phrases.
+    phrases = step_in_words(step, get_translations("en"), moves_first=change.change == MOVED)
     return _owner_cells(change.allocation) | {
         "change": change.change,
-        "what": "; ".join(step_in_words(step, get_translations("en"))),
+        "what": "; ".join(phrases),
         "changed": format_timestamp(change.changed),
         "by": change.changed_by,
         "reason": change.change_reason,

@@ -13,7 +13,7 @@ from tests.unit.ops.command import aulario, aulario_in_terminal, json_lines
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus, on
 
-PEOPLE = ("berta", "carla", "diego")
+PEOPLE = ("berta", "carla", "diego", "elena")
 MONDAY, NEXT_MONDAY = on("2027-03-08"), on("2027-03-15")
 
 
@@ -58,6 +58,7 @@ def changes(log, *options):
         ([move("A1", "A2"), move("A2", "", **MONDAY)], "moved", "berta"),
         ([move("A1", "A2"), move("A2", ""), move("", "A3")], "moved", "diego"),
         ([move("A1", "A2"), move("A2", "A3"), move("A3", "A2")], "moved", "berta"),
+        ([move("A1", "A2"), move("A2", "A3"), amend(seats=16), move("A3", "A2")], "moved", "berta"),
         ([move("A1", "A2"), amend(seats=16), move("A2", "A1")], "amended", "carla"),
         ([amend(seats=16), amend(name="Logic"), amend(seats=15)], "amended", "carla"),
         ([move("A1", "", **MONDAY), move("A1", "", **NEXT_MONDAY), move("", "A1", **NEXT_MONDAY)], "unplaced", "berta"),
@@ -86,7 +87,7 @@ def test_row_describes_the_later_steps_too_and_the_table_names_their_authors(tmp
     [row] = changes(log, "--since", booked_seq)
     assert "17" in row["amended"]
     table = aulario("replay", log, "--since", booked_seq).stdout
-    assert "A2 instead of A1" in table
+    assert table.index("A2 instead of A1") < table.index("enrollment")
     assert f"berta carla, {OPERATOR}" in " ".join(table.split())
     heading = " ".join(aulario_in_terminal("replay", log, "--since", booked_seq))
     assert f"changed_by_person berta, other authors carla, {OPERATOR}" in heading

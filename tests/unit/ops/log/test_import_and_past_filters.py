@@ -102,6 +102,8 @@ def test_unknown_import_is_an_error(site, which):
         (("--import", "second"), "importacion=second", ["past seats"]),
         (("--room", "A3"), "aula=A3", ["past move", "past seats"]),
         (("--program", "Choir"), "programa=Choir", []),
+        (("--program", "Logic"), "programa=Logic", ["past move", "past seats", "past break"]),
+        (("--room", "A1", "--meeting-date", "2027-02-22"), "aula=A1&fecha=2027-02-22", ["past break"]),
     ],
 )
 def test_past_meetings_are_those_that_had_ended_at_the_change(site, options, query, steps):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from starlette.exceptions import HTTPException
@@ -27,7 +28,7 @@ from ops.web.live.log_verification import LogVerifier
 from ops.web.rooms.pages.administration.import_list import import_result_in_words
 from ops.web.rooms.pages.administration.log_filters import LogFilters
 from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, run_download_in_worker, translations_for
+from ops.web.server import get_site_context, render_template, run_download_in_worker, translations_for
 from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.downloads import table_download_response
 from ops.web.views.faculty_order import ordered_faculties
@@ -90,7 +91,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
         verifier.verify_if_stale()
         params, translate, last = request.query_params, translations_for(request), follower.history.seq
         filters, reader = LogFilters(params, follower.history, translate), signed_in_user(request).reader
-        events = filters.matching_events(_parse_optional_int(params.get("antes", "")), EVENTS + 1)
+        search = partial(filters.matching_events, _parse_optional_int(params.get("antes", "")), EVENTS + 1)
+        # Comparing the meetings of years of events takes seconds.
+        events = await get_site_context(request).page_workers.call(search) if filters.values["pasadas"] else search()
         seq = _parse_event_number(params.get("evento", str(last)), last, translate)
         return render_template(
             request,
