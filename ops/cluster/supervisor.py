@@ -287,8 +287,9 @@ class Supervisor:
         with self._log_path(name).open("ab") as log:
             is_restart = name in self._children  # a new version may have been installed since the first start
             full_arguments = [*arguments, "--parent", str(os.getpid())]
+            log_offset = log.tell()  # the child shares this offset, and may advance it at once
             process = spawn_aulario(full_arguments, log, self._launch_options_for(name), afresh=is_restart)
-            return _SupervisedProcess(name, arguments, process, log.tell(), time.monotonic(), pause_s)
+            return _SupervisedProcess(name, arguments, process, log_offset, time.monotonic(), pause_s)
 
     def _has_log_read_progressed(self, child: _SupervisedProcess) -> bool:
         """Return whether a process has reported progress in reading its log since the last call."""

@@ -18,7 +18,7 @@ from es.atomic_files import write_file
 from nodes.config.cluster import http_address
 from nodes.process.logs import READING
 from ops.cluster.status_polling import fetch_status
-from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, next_restart_delay_s
+from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, next_restart_delay_s, spawn_aulario
 from ops.config.directory import config_in_force
 from ops.errors import OperationError
 from ops.lab.scratch_directory import find_free_base_port
@@ -285,3 +285,15 @@ def test_slow_start_is_reported_and_waited_for(tmp_path):
     supervisor = Supervisor(tmp_path, lambda _: None, on_slow_start=warnings.append)
     supervisor.await_ready(lambda: None if len(warnings) == 2 else "no answer from witness", 0)
     assert [warning.partition(": ")[2] for warning in warnings] == ["no answer from witness"] * 2
+
+
+def test_error_is_reported_if_the_process_exits_before_the_supervisor_continues(tmp_path, monkeypatch):
+    def spawn_and_fall_behind(*arguments, **options):
+        process = spawn_aulario(*arguments, **options)
+        process.wait(WITHIN_S)
+        return process
+
+    monkeypatch.setattr("ops.cluster.supervisor.spawn_aulario", spawn_and_fall_behind)
+    supervisor = Supervisor(tmp_path / "logs", lambda _pids: None)
+    supervisor.start({"witness": ["witness", "--dir", str(tmp_path / "missing")]})
+    assert "there is no cluster" in str(supervisor.exit_error("witness"))
