@@ -174,7 +174,7 @@ def test_identical_calls_share_one_running_import_and_at_most_four_imports_run(m
                 await finish.wait()
                 return key
 
-            section_import = SimpleNamespace(term=term, faculty_ids={faculty_id}, is_preview=False, run=run)
+            section_import = SimpleNamespace(term=term, faculty_ids={faculty_id}, is_preview=False, run=run, call=None)
             try:
                 return await imports.start_and_wait(key, section_import)
             except ApiError as error:
@@ -204,7 +204,9 @@ def test_repeated_import_runs_again_if_another_list_was_imported_in_between(monk
                 await finish.wait()
                 applied.append(key)
 
-            await imports.start_and_wait(key, SimpleNamespace(term="t", faculty_ids={1}, is_preview=False, run=run))
+            await imports.start_and_wait(
+                key, SimpleNamespace(term="t", faculty_ids={1}, is_preview=False, run=run, call=None)
+            )
 
         monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0.01)
         for key in ("first", "second"):
