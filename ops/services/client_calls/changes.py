@@ -44,7 +44,8 @@ def plan_change(
 ) -> CommandPlan[Release | CorrectPlacements]:
     during = parse_hours("during", call.during)
     values = change.BookingChange(fields=call.to_fields(), days=call.to_days(), during=during)
-    return change.plan_change(read_history(), actor, (call.faculty, call.id), values, call.to_attempt(read_seq))
+    attempt = call.to_attempt(read_seq)  # an invalid argument is reported even without a log
+    return change.plan_change(read_history(), actor, (call.faculty, call.id), values, attempt)
 
 
 def plan_release(
