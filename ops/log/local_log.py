@@ -76,7 +76,7 @@ class LocalLog:
         return self._history if self._file_version == _file_version(self._file_version[0]) else None
 
     def query_state(self, read: Callable[[Fold], Iterable[_Result]]) -> Iterator[_Result]:
-        """Yield from `read(state)` in a child process, where it may change the servers' state. Raise LogOutdated."""
+        """Yield from `read(state)` in a child process, which has its own copy of the state. Raise LogOutdated."""
         from es.replication.fold import Fold  # slow to import
         from ops.config.catalog_file import create_configured_machine
 

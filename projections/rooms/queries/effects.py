@@ -14,7 +14,7 @@ from projections.rooms.history.store import CONFIRMED, RequestHistory
 
 def effects_of_event(history: RequestHistory, seq: int, today: date | None = None) -> list[BookingEffect]:
     """Return the effect of event `seq` on each booking that it changed."""
-    effects = [step.effect(today) for step in _steps_with_effect(history, seq)]
+    effects = [step.effect(today) for step in steps_with_effect(history, seq)]
     return sort_effects([effect for effect in effects if not effect.is_empty])
 
 
@@ -60,7 +60,7 @@ def current_booking(history: RequestHistory, faculty_id: int, transaction_id: st
     return None
 
 
-def _steps_with_effect(history: RequestHistory, seq: int) -> list[BookingStep]:
+def steps_with_effect(history: RequestHistory, seq: int) -> list[BookingStep]:
     summary = history.event_summary(seq)
     if summary is None or summary.type != TermDated.__name__:
         return [step for step in history.steps_at(seq) if step.kind in ("Corrected", "Released", "Reinstated")]

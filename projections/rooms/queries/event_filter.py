@@ -12,7 +12,8 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, times_within_term
 from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
-from projections.rooms.history.store import CONFIRMED, RequestHistory, TermRoomHistory
+from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.queries.effects import steps_with_effect
 from projections.rooms.queries.timetable import listed_names
 
 
@@ -110,8 +111,7 @@ class EventFilter:
     def _redates_past(self, term: TermRoomHistory, seq: int) -> bool:
         if term.calendar_at(seq - 1) is None:
             return False
-        bookings = filter(self._is_candidate, self._history.bookings_in_rooms(term, at=seq))
-        effects = (each.step_at(seq).effect() for each in bookings if each.state == CONFIRMED or each.release)
+        effects = (step.effect() for step in steps_with_effect(self._history, seq) if self._is_candidate(step.after))
         return any(
             self._day in (None, meeting.day) and meeting in effect.past
             for effect in effects
