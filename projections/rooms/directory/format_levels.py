@@ -30,7 +30,10 @@ SETTINGS_LEVEL: Final = 4
 Also allows the time zone, import answers by column title, instructors of single meetings, visitors' tokens and erasure.
 """
 
-NEWEST_LEVEL: Final = SETTINGS_LEVEL
+TABLES_LEVEL: Final = 5
+"""Allows a list's whole table of columns, the answers for room lists, and one program for each faculty's events."""
+
+NEWEST_LEVEL: Final = TABLES_LEVEL
 
 
 def require_known_level(level: int) -> None:
