@@ -118,7 +118,7 @@ class AllocationFilter(NamedTuple):
         if self.program is None or self.program == str(allocation.program_id):
             return True
         wanted_name = fold_for_search(self.program)
-        further_names = map(fold_for_search, (allocation.requirements or ANY).further_names)
+        further_names = map(fold_for_search, {*(allocation.requirements or ANY).further_names} - {allocation.program})
         is_listed = any(f"{name} ".startswith(f"{wanted_name} ") for name in further_names)
         return is_listed or wanted_name in {
             fold_for_search(name) for name in (allocation.program, allocation.asked_as) if name

@@ -59,6 +59,28 @@ def test_event_is_booked_cancelled_and_restored(site, browse, visit):
     site.run("audit", "check")
 
 
+def test_title_is_shown_but_not_stored_as_a_program(site, browse):
+    page = browse("/pedir/aula?aula=B04-C01&fecha=2026-10-23&desde=14:00&titulo=Homenaje a Ana")
+    page.submit()
+    paths = (
+        "/solicitudes",
+        "/aulas/semana?aula=B04-C01&fecha=2026-10-23",
+        "/aulas/semana?programa=Homenaje a Ana&fecha=2026-10-23",
+    )
+    for url in (page.url, *paths):
+        text = browse(url).text("main")
+        assert "Homenaje a Ana" in text and "(events)" not in text
+    registered = [line for line in site.run("log", "export").splitlines() if "ProgramRegistered" in line]
+    assert registered and not any("Homenaje" in line for line in registered)
+
+
+def test_list_recognizes_a_class_that_was_booked_on_the_form(site, browse, tmp_path):
+    browse("/pedir/aula?aula=B04-C02&fecha=2026-10-19&desde=14:00&titulo=Cerámica&repetir=semanal").submit()
+    (courses := tmp_path / "courses.csv").write_text("Course,Hours\nCerámica,Mo 14-15\n")
+    site.run("import", courses, "--faculty", 1, "--yes")
+    assert rooms_of(site, "Cerámica") == [["B04-C02"]]
+
+
 def test_room_that_was_taken_meanwhile_is_not_replaced_by_another(site, browse):
     page = browse("/pedir/aula?aula=B02-C01&fecha=2026-10-21&desde=14:00&titulo=Coro")
     site.run("request", "--faculty", 2, "Rival", 1, 0, "--when", "Oct 21 14-15", "--need", "B02-C01")

@@ -19,8 +19,9 @@ from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound, require_name
 from ops.services.outside_accounts import outside_account_notes
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
+from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.catalog import LAB, Room
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
 if TYPE_CHECKING:
@@ -31,7 +32,8 @@ if TYPE_CHECKING:
 class NewBooking:
     """A request for rooms. Repeating its `id` repeats its result. Raises InvalidInput.
 
-    `term` is None for the current term. `room` asks for exactly that room, whatever its kind.
+    `term` is None for the current term. `room` asks for exactly that room, whatever its kind. `is_event` means that
+    `program` only repeats the detail `title`.
     """
 
     id: str
@@ -42,6 +44,7 @@ class NewBooking:
     labs: int = 0
     partial: bool = False
     room: Room | None = None
+    is_event: bool = False
     fields: BookingFields = field(default_factory=BookingFields)
     days: DayRange = field(default_factory=DayRange)
 
@@ -57,9 +60,11 @@ class NewBooking:
 def plan_booking(
     read_history: ReadHistory, config: ClusterConfig, actor: Actor, booking: NewBooking
 ) -> CommandPlan[ProgramRequest]:
-    """Plan a booking. Only dates need the history. Raises InvalidInput or Forbidden."""
+    """Plan a booking. Only dates and events need the history. Raises InvalidInput or Forbidden."""
     role = actor.require_role(principals.program(booking.faculty))
     request, notes = build_request(read_history, config, booking)
+    if booking.is_event and read_history().directory.format_level >= TABLES_LEVEL:
+        request = request._replace(program=EVENTS_PROGRAM)
     return CommandPlan(request, role, notes)
 
 

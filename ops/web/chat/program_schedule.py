@@ -197,7 +197,7 @@ def _meeting_lines(
             times = translate("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
         rooms = format_rooms_with_building([meeting.room for meeting in members])
         section = members[0].new_name or (group and translate("chat.rooms.group", group=group))
-        lines.append(ScheduleLine(times, rooms, ", ".join(filter(None, (section, title)))))
+        lines.append(ScheduleLine(times, rooms, ", ".join(filter(None, dict.fromkeys((section, title))))))
     return lines
 
 

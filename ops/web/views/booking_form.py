@@ -117,6 +117,7 @@ class BookingForm:
             program=title,
             term=term,
             room=self.room,
+            is_event=True,
             fields=replace(self._fields, details=tuple(details.items())),
             days=self._days,
         )

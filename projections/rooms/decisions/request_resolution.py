@@ -10,6 +10,8 @@ from typing import Final
 
 from projections.rooms.commands import INVALID, SIMILAR_NAME, Reserve, Result
 from projections.rooms.decisions.field_validation import truncate_reason
+from projections.rooms.directory.format_levels import TABLES_LEVEL
+from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.events import Reserved
 from projections.rooms.state.outcomes import TransactionOutcome
@@ -28,6 +30,8 @@ def resolve_term_and_program(
         term = state.directory.current_term if first is None else state.term_by_number(first.term).name
         if term is not None and term != command.term:
             command = command._replace(term=term)
+    if command.program == EVENTS_PROGRAM and command.fit and state.directory.format_level >= TABLES_LEVEL:
+        command = command._replace(fit=command.fit._replace(name=command.fit.title))
     program_id = _resolve_program(state, command, first)
     # The first request of a faculty that an operator added registers it under the directory's name.
     if command.faculty_id not in state.faculties and command.faculty_id in state.directory.faculties:
@@ -68,7 +72,7 @@ def refuse_similar_program_name(state: WriteModel, command: Reserve) -> Result |
     if not known_ids or command.program in known_ids:
         return None
     similar_names = state.program_names[command.faculty_id].similar_names(command.program)
-    similar_name = next((name for name in similar_names if name != REQUESTS_PROGRAM), None)
+    similar_name = next((name for name in similar_names if name not in (REQUESTS_PROGRAM, EVENTS_PROGRAM)), None)
     if similar_name is None:
         return None
     reason = truncate_reason(f"the existing program {similar_name} has a name similar to {command.program}")

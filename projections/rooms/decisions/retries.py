@@ -21,7 +21,7 @@ from projections.rooms.decisions.results import (
 )
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import normalize_for_retry
-from projections.rooms.domain.requirements import ANY, FLAT_FIELDS, Requirements
+from projections.rooms.domain.requirements import ANY, EVENTS_PROGRAM, FLAT_FIELDS, Requirements
 from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Reserved
@@ -105,6 +105,8 @@ def _differing_fields(
         command.partial,
         *requested_requirements.identity,
     )
+    if command.program == EVENTS_PROGRAM and stored_requirements.title != (command.fit or ANY).title:
+        return [name_on_wire("details")]
     values = zip((*_COMPARED_FIELDS, *_IDENTITY_FIELDS), old, new, strict=True)
     return [field for field, old_value, new_value in values if old_value != new_value]
 

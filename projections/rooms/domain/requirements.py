@@ -258,6 +258,15 @@ def section_name(program: str, group: str | None) -> str:
     return f"{program} {group}" if group else program
 
 
+EVENTS_PROGRAM: Final = "(events)"
+"""The stored program of a faculty's events. Their titles may name people, and a program's name cannot be erased."""
+
+
+def shown_program(program: str, original: Requirements) -> str:
+    """Return the program that readers see, given the stored one. For an event, that is its first title."""
+    return original.name or program if program == EVENTS_PROGRAM else program
+
+
 def display_name(program: str, requirements: Requirements | None) -> str:
     """Return the name under which a booking is shown: its `section_name`, unless it was renamed."""
     return (requirements.name or section_name(program, requirements.group)) if requirements else program

@@ -14,7 +14,14 @@ from projections.rooms.domain.moment import meetings_after
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements, selection_of
-from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
+from projections.rooms.domain.requirements import (
+    ANY,
+    EVENTS_PROGRAM,
+    Requirements,
+    display_name,
+    section_name,
+    shown_program,
+)
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, Rejection
 from projections.rooms.history.columns import CLOSED, CONFIRMED, HELD, RELEASED, RESULTS, RequestColumns
@@ -43,6 +50,8 @@ class Booking:
     def __init__(self, history: RequestColumns, row: int, seq: int) -> None:
         self.history, self.row, self.seq, self.number = history, row, seq, history.decided[row]
         self.faculty_id, self.program_id, self.sent_program = history.askers.values[history.asker[row]]
+        if self.sent_program == EVENTS_PROGRAM:
+            self.sent_program = shown_program(EVENTS_PROGRAM, history.parameters_at(row, 0).fit or ANY)
         self.answered_seq = history.answered[row] if history.answered[row] <= seq else 0
         self.ended_seq = history.ending_seq_at(row, seq)
         self._parameters: RequestParameters | None = None
@@ -68,8 +77,9 @@ class Booking:
 
     @property
     def program(self) -> str:
-        """The program's registered name, which a rename leaves alone."""
-        return self.history.programs[self.faculty_id, self.program_id]
+        """The program's registered name or an event's first title, which a rename leaves alone."""
+        program = self.history.programs[self.faculty_id, self.program_id]
+        return self.sent_program if program == EVENTS_PROGRAM else program
 
     @property
     def name(self) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import compress
 
 from es.name_validation import fold_for_search
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, EVENTS_PROGRAM, Requirements
 from projections.rooms.domain.term_rules import REQUESTER_ROLE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED, DENIED, KINDS, NOTE, RESULTS
@@ -55,7 +55,9 @@ class HistoryLookups(RoomOccupants):
         folded_names = set(map(fold_for_search, names))
         # A section's name begins with its program's.
         prefixes = {name[:end] for name in folded_names for end in range(1, len(name) + 1)}
-        programs = {key for key, name in self.programs.items() if fold_for_search(name) in prefixes}
+        programs = {
+            key for key, name in self.programs.items() if name == EVENTS_PROGRAM or fold_for_search(name) in prefixes
+        }
         askers = {
             index for index, asker in enumerate(self.askers.values) if (asker.faculty_id, asker.program_id) in programs
         }

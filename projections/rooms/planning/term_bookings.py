@@ -10,7 +10,7 @@ from typing import NamedTuple, TypeAlias
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import ANY, Requirements, display_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -158,7 +158,7 @@ def _build_bookings(
             0,
             transaction_id_of(key[1]),
             key[0],
-            state.programs[key[0], outcome.program_id],
+            shown_program(state.programs[key[0], outcome.program_id], original),
             outcome.asked_classrooms,
             outcome.asked_labs,
             original if any(original) else None,

@@ -14,7 +14,7 @@ from projections.rooms.events import Corrected, TermDated, TermRelisted
 from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 from projections.rooms.queries.effects import steps_with_effect
-from projections.rooms.queries.timetable import listed_names
+from projections.rooms.queries.timetable import program_names
 
 
 class EventFilter:
@@ -74,7 +74,7 @@ class EventFilter:
             return True
         latest = booking.at(self._history.seq)
         names = {booking.program, booking.sent_program, latest.name, *booking.registered_names}
-        names |= listed_names(latest.requirements.further_names)
+        names |= program_names(booking.program, latest.requirements)
         return self._program in map(fold_for_search, names)
 
     def revised_requests(self, seq: int) -> Iterator[int]:

@@ -254,7 +254,7 @@ def _requests_that_may_replace_denials(history: RequestHistory, term: str) -> It
     prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
     programs = {name for name in history.programs.values() if fold_for_search(name) in prefixes}
     for booking in history.bookings(term, (DENIED, CONFIRMED, RELEASED), after=denials[0].number - 1):
-        if booking.program in programs or booking.requirements.also:
+        if booking.program in programs or booking.requirements.further_names:
             yield booking
 
 

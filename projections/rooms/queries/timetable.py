@@ -22,7 +22,7 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
-from projections.rooms.domain.requirements import Requirements, section_name
+from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -218,8 +218,11 @@ def requests_by_section_name(history: RequestHistory, term: str) -> dict[str, li
 
 
 def program_names(program: str, requirements: Requirements) -> set[str]:
-    """Return the programs whose timetables show a booking. A requester's title must not select a course's."""
-    return set() if program == REQUESTS_PROGRAM else {program, *listed_names(requirements.further_names)}
+    """Return the programs whose timetables show a booking. A title must not select a course's timetable."""
+    if program == REQUESTS_PROGRAM:
+        return set()
+    sections = [name for name in requirements.further_names if name != requirements.title]
+    return {program, *requirements.further_names, *_course_names(sections)} - {EVENTS_PROGRAM}
 
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:

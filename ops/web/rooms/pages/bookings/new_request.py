@@ -47,8 +47,9 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, parse_week_ranges, week_texts, weeks_in
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import NamedTexts, Requirements
+from projections.rooms.domain.requirements import EVENTS_PROGRAM, NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_status import FREE
 
@@ -142,7 +143,10 @@ def build_routes(
             term=term,
             terms=terms,
             elsewhere=_url_with_values(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
-            programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}),
+            programs=sorted(
+                {name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}
+                - {EVENTS_PROGRAM, REQUESTS_PROGRAM}
+            ),
             summary=free_rooms_headline(_filter_suitable_rooms(room_map, map_builder, values, faculties), translate),
             when=time_input,
             understood=_format_parsed_times(time_input),
