@@ -501,6 +501,7 @@ def move_log(source: Path, target: Path) -> None:
         (target / name).unlink(missing_ok=True)
     flush_directory(target)
     os.rename(source / DATA_FILE, target / DATA_FILE)
+    _reserve_lock_file(target)
     flush_directory(target)
 
 
@@ -549,8 +550,10 @@ def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Envir
 
     if not readonly:
         _reserve_lock_file(path)
+    # Even a reader would create the reader table, and the server could not open one that belongs to root.
+    may_lock = (path / _LOCK_FILE).exists() or path.stat().st_uid == os.geteuid()
     try:
-        opened_environment = open_lmdb(lock=True)
+        opened_environment = open_lmdb(lock=may_lock)
     except (lmdb.InvalidError, lmdb.CorruptedError) as error:
         raise log_damaged_error(path, str(error)) from error
     except lmdb.Error as error:

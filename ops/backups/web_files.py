@@ -77,6 +77,7 @@ class RestoredGrants(NamedTuple):
     tokens: list[_Token]
     is_known: bool
     people: list[Person]
+    dropped_erasures: dict[str, tuple[int, tuple[str, ...]]]
 
 
 def write_web_backup(
@@ -164,7 +165,8 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     logged_tokens = [_Token(grant.name, list(map(str, grant.principals))) for grant in ended if grant.kind == TOKEN]
     links = [grant for grant in ended if grant.kind == LINK]
     is_known = web is not None or latest.is_active
-    return RestoredGrants(kept, links, web.tokens if web else logged_tokens, is_known, latest.list_people())
+    dropped = dict(sorted(latest.pending_erasures.items() - restored.pending_erasures.items()))
+    return RestoredGrants(kept, links, web.tokens if web else logged_tokens, is_known, latest.list_people(), dropped)
 
 
 def _feeds_in_backup(web: WebBackup | None, latest: Directory) -> list[AccessGrant]:

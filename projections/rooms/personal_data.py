@@ -166,6 +166,10 @@ def rewrite_event(entry: LogEntry, replace: Replace) -> LogEntry:
     return entry if body == entry.body else entry._replace(body=body)
 
 
+def rewrite_amendment(amendment: events.Amended, replace: Replace) -> events.Amended:
+    return events.Amended(*_rewrite_record(events.Amended, amendment, replace))
+
+
 @cache
 def _personal_positions(record: Any, start: int) -> list[tuple[int, str]]:
     declared = FIELDS.get(record, {})

@@ -16,7 +16,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.signed_checkpoint import checkpoint_at, sign
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.signed_checkpoints import files as checkpoint_files
-from projections.rooms.directory.events import ErasureOrdered, FormatLevelRaised, PersonRemoved
+from projections.rooms.directory.events import DirectoryChange, ErasureOrdered, FormatLevelRaised, PersonRemoved
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from projections.rooms.event_encoding import event_of
 from projections.rooms.events import NAME
@@ -24,30 +24,35 @@ from tests.bench.checkouts import THIS
 from tests.bench.replay import PR_SET_CHILD_SUBREAPER, REPLAY, measure_command
 from tests.bench.sizing import _create
 
-ORDER = ErasureOrdered("ana@example.edu", ("Instructor Number 0",))
-
 
 @click.command()
 @click.option("--cluster", type=click.Path(exists=True, path_type=Path), help="Copy this one instead of generating it.")
 def bench(cluster: Path | None) -> None:
-    """Erase an instructor from one server's log. Processor time and memory include every process of the command."""
+    """Erase 1 and 100 instructors from one server's log. Processor time and memory include every process."""
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = shutil.copytree(cluster, Path(root, "c")) if cluster else _create(Path(root), 3_000, years=10)
         shutil.rmtree(directory / "server-a")
-        order_seq = _append_order(directory)
         replay, _ = measure_command(THIS, (*REPLAY, directory / "server-b", "-o", "json"))
-        erase, _ = measure_command(THIS, ("-m", "aulario", "erase", str(order_seq), "--dir", directory))
-    elapsed, processor, memory = (own / other for own, other in zip(erase, replay, strict=True))
-    click.echo(f"replay: {replay}\nerase: {erase}")
-    click.echo(f"ratios: elapsed {elapsed:.2f}, processor time {processor:.2f}, memory {memory:.2f}")
+        click.echo(f"replay: {replay}")
+        for people in (1, 100, 100, 1):
+            copy = shutil.copytree(directory, Path(root, "copy"))
+            erase, _ = measure_command(
+                THIS, ("-m", "aulario", "erase", str(_append_orders(copy, people)), "--dir", copy)
+            )
+            shutil.rmtree(copy)
+            elapsed, processor, memory = (own / other for own, other in zip(erase, replay, strict=True))
+            click.echo(f"erase {people}: elapsed {elapsed:.2f}, processor {processor:.2f}, memory {memory:.2f} of that")
 
 
-def _append_order(directory: Path) -> int:
+def _append_orders(directory: Path, people: int) -> int:
     with closing(LmdbLog.open(directory / "server-b")) as log:
         head = log.head()
         batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
-        changes = FormatLevelRaised(NEWEST_LEVEL), PersonRemoved(ORDER.account), ORDER
+        changes: list[DirectoryChange] = [FormatLevelRaised(NEWEST_LEVEL)]
+        for number in range(people):
+            order = ErasureOrdered(f"leaver{number}@example.edu", (f"Instructor Number {number}",))
+            changes += PersonRemoved(order.account), order
         batch.add_all(NAME, [event_of(change, "operator", "") for change in changes])
         head = log.write(LogWrite([batch.seal()], commit_seq=batch.last_seq))
         seed = SigningKeys(directory / "keys", "b").seed

@@ -69,3 +69,34 @@ def test_person_is_erased_after_the_upgrade(tmp_path, create_cluster):
         wait_at_rest(running)
     assert "logs equal" in run("audit", "check")
     run("log", "verify")
+
+
+def test_leavers_of_a_file_are_erased_by_one_command_and_a_restore_names_dropped_orders(tmp_path):
+    directory, courses, leavers = tmp_path / "c", tmp_path / "courses.csv", tmp_path / "leavers.csv"
+    courses.write_text(
+        f"Course,Instructor,accounts,Hours\nAlgebra,Eva Zorbel,{EVA},Mo 8-10\nBiology,L. Vex,luis@example.edu,Tu 8-10\n"
+    )
+    leavers.write_text(f"account,name\n{EVA},Eva Zorbel\nluis@example.edu,Luis Vex\n")
+
+    def run(*arguments, directory=directory):
+        result = aulario(*arguments, "--dir", directory)
+        assert result.returncode == 0, result.stderr
+        return " ".join(result.stdout.split())
+
+    with cluster(directory, "--faculties", 1, "--profile", "slow") as running:
+        run("import", courses, "--faculty", 1, "--yes")
+        output = run("people", "erase", "--file", leavers, "--yes")
+        wait_at_rest(running)
+    for line in ("Eva Zorbel -> * (1 time)", "luis@example.edu: L. Vex", f"{EVA}: Algebra in"):
+        assert line in output
+    first_seq, last_seq = re.findall(r"order (\d+)", output)
+    assert re.findall(r"aulario erase (\d+)", output) == [last_seq]
+
+    run("backup", tmp_path / "backup")
+    output = run("restore", tmp_path / "backup", "--at", first_seq, directory=tmp_path / "restored")
+    assert re.findall(r"order (\d+) was dropped", output) == [last_seq]
+    assert "aulario people erase luis@example.edu --name 'Luis Vex'" in output
+
+    run("erase", last_seq)
+    assert not re.search("Zorbel|@example.edu", run("log", "export"))
+    assert "logs equal" in run("audit", "check")

@@ -36,9 +36,11 @@ def read_history(data):
 def test_stored_record_marks_the_rewritten_log_and_signs_it(directory):
     erased, original = directory / "server-a", directory / "server-b"
     status = inspect_log(erased, ANA_ORDER)
-    assert status.order.is_done and status.was_erased_here
+    assert status.orders[ANA_ORDER].is_done and status.was_erased_here
     assert not inspect_log(erased, EVA_ORDER).was_erased_here
-    assert inspect_log(original, ANA_ORDER) == LogStatus(ErasureOrdered("ana@example.edu", ("Ana Gil",)), False)
+    assert inspect_log(original, ANA_ORDER) == LogStatus(
+        {ANA_ORDER: ErasureOrdered("ana@example.edu", ("Ana Gil",))}, False
+    )
 
     [signed] = read_erasure_checkpoints(erased)
     assert (signed.checkpoint.node, signed.checkpoint.seq) == ("a", EVA_ORDER)

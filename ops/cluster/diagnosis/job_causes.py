@@ -53,6 +53,7 @@ def find_outdated_backup(cluster: Observations) -> Iterator[DetectedCause]:
 
 def find_pending_erasures(cluster: Observations) -> Iterator[DetectedCause]:
     orders = {order for server in cluster.servers.values() for order in server.get("pending_erasures") or ()}
-    for order in map(str, sorted(orders)):  # an int would get a thousands separator, which the command refuses
+    if orders:
+        order = str(max(orders))  # an int would get a thousands separator, which the command refuses
         step = Text("erase", order=order, option=cluster.observer["cluster_option"])
         yield DetectedCause(Text("erasure_pending", order=order), None, [step], is_warning=True)

@@ -139,6 +139,11 @@ def restore(
     click.echo(f"{directory}: cluster {config.cluster_id}, {format_count(end_seq, 'event')}")
     print_restored_grants(grants, None if bundles else directory)
     print_restored_people(grants.people)
+    for account, (seq, names) in grants.dropped_erasures.items():
+        options = [pasteable_option("--name", name) for name in names]
+        options.append(pasteable_option("--dir", "cluster" if bundles else directory))
+        click.echo(f"The pending erasure order {seq} was dropped. Once the cluster runs, order it again:")
+        click.echo(f"  {pasteable_command('people erase', [account], *options)}")
     _print_missing_files(config, directory)
     if config.mail is not None:
         click.echo("Mail is turned off. Unless this is a rehearsal, set enabled = true under [mail] in aulario.toml.")

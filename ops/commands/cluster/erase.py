@@ -1,4 +1,4 @@
-"""Internal: `aulario erase`, which carries out an erasure order on one machine."""
+"""Internal: `aulario erase`, which carries out erasure orders on one machine."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.directory import config_in_force
 from ops.services.erasure.files import list_set_aside_logs
 from ops.services.erasure.machine import erase_on_machine
+from ops.text.formatting import format_count
 
 
 @click.command()
@@ -21,10 +22,11 @@ from ops.services.erasure.machine import erase_on_machine
 @directory_option
 @yes_option
 def erase(order: int, directory: Path, yes: bool) -> None:
-    """Rewrite this machine's log and files without the person whose erasure was ordered.
+    """Rewrite this machine's log and files without the people whose erasure was ordered.
 
-    ORDER is the number that aulario people erase printed. Stop the whole cluster, run this on each server's machine and
-    then on the witness's, and start the cluster. It needs room for a copy of the log. If it is interrupted, repeat it.
+    ORDER is the number that aulario people erase printed. All pending orders up to it are carried out together. Stop
+    the whole cluster, run this on each server's machine and then on the witness's, and start the cluster. It needs room
+    for a copy of the log. If it is interrupted, repeat it.
 
     It also deletes this machine's process logs, uploaded lists, snapshots and checkpoints.
 
@@ -45,12 +47,12 @@ def erase(order: int, directory: Path, yes: bool) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     result = erase_on_machine(config, directory, order, confirm_deletion, progress_reporter)
-    for data in result.rewritten:
-        click.echo(f"{data}: erased")
+    for data, orders in result.rewritten.items():
+        click.echo(f"{data}: erased {format_count(len(orders), 'account')}")
     for data in result.already_erased:
         click.echo(f"{data}: already erased")
     echo(f"Order {order} is done on this machine. Start the cluster once it is done on every machine.")
-    click.echo("These may still hold the person's data, and you must delete them yourself:")
+    click.echo("These may still hold the erased data, and you must delete them yourself:")
     for path in list_set_aside_logs(config, directory):
         click.echo(f"  {path}")
     click.echo("  the system journal's entries for Aulario")

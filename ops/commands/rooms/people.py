@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import IO, TYPE_CHECKING, Final
 
 import click
 
@@ -22,6 +22,7 @@ from ops.commands.terminal.progress import progress_reporter
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.directory import config_path
+from ops.config.time_zone import today
 from ops.errors import USAGE, OperationError
 from ops.log.log_point import LogPoint
 from ops.services.outside_accounts import outside_account_notes
@@ -30,11 +31,11 @@ from ops.services.plans import Actor
 from ops.services.server_requests import send_directory_change
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE
-from projections.rooms.directory.events import PersonRemoved
+from projections.rooms.directory.events import ErasureOrdered, PersonRemoved
 from projections.rooms.domain.accounts import account_of
 
 if TYPE_CHECKING:
-    from ops.services.erasure.order import ErasurePreview
+    from ops.services.erasure.preview import ErasurePreview
 
 _NO_ROLE: Final = "none"
 _SHORT_ROLES: Final = {
@@ -155,55 +156,78 @@ def remove(account: str, keep_created: bool, key: Principal, cluster: ClusterOpt
 
 
 @people.command()
-@click.argument("account", type=_parse_account)
+@click.argument("account", type=_parse_account, required=False)
 @click.option("--name", "names", multiple=True, metavar="TEXT", help="Also erase this name. Repeat for each spelling.")
+@click.option("--file", type=click.File("rb"), help="A CSV file or workbook with an account and its names in each row.")
 @yes_option
 @_key_option
 @cluster_options
-def erase(account: str, names: tuple[str, ...], yes: bool, key: Principal, cluster: ClusterOptions) -> None:
-    """Show what an erasure of ACCOUNT would change, remove the person, and order the erasure.
+def erase(
+    account: str | None,
+    names: tuple[str, ...],
+    file: IO[bytes] | None,
+    yes: bool,
+    key: Principal,
+    cluster: ClusterOptions,
+) -> None:
+    """Show what an erasure of ACCOUNT would change and leave, remove the person, and order the erasure.
 
     Nothing is erased until you stop the cluster and run aulario erase on each machine. Until then, aulario people add
-    cancels the order.
+    cancels a person's order.
 
     \b
-    Example:
+    Examples:
       aulario people erase ana@example.edu --name "Ana Ruiz" --name "Ruiz, Ana" --dir cluster
+      aulario people erase --file leavers.csv --dir cluster
     """
-    from ops.services.erasure.order import plan_erasure, preview_erasure, require_erasable_configuration  # slow
+    from ops.services.erasure.order import plan_erasure, read_people, require_erasable_configuration  # slow
+    from ops.services.erasure.preview import preview_erasure
 
+    if bool(account) == bool(file) or (file and names):
+        raise OperationError("give either ACCOUNT, with any --name, or --file", USAGE)
     config, actor = cluster.load_configuration(), Actor.with_key(key)
-    plan = plan_erasure(actor, account, names)
-    require_erasable_configuration(config, cluster.config_file or config_path(cluster.directory), account)
+    leavers = read_people(file) if file else {account or "": list(names)}
+    orders = [plan_erasure(actor, *leaver).command for leaver in leavers.items()]
+    for leaver in leavers:
+        require_erasable_configuration(config, cluster.config_file or config_path(cluster.directory), leaver)
     with open_log_source(cluster) as source:
-        preview = preview_erasure(source.data_dir, plan.command, progress_reporter)
-    _print_erasure_preview(account, preview)
-    ask_confirmation(f"Remove {account} and order the erasure?", yes)
-    if not preview.directory.person(account).is_blocked:  # a second removal would end the grants that the first kept
-        send_directory_change(config, plan_removal(actor, account).command, plan.role, f"remove {account}")
-    order_seq = send_directory_change(config, plan.command, plan.role, "order the erasure")
-    click.echo(f"Removed {account}, and logged erasure order {order_seq}.")
-    echo(f"Next: stop the cluster, run `aulario erase {order_seq}` on every machine, and start the cluster.")
+        preview = preview_erasure(source.data_dir, orders, today(), progress_reporter)
+    _print_erasure_preview(orders, preview)
+    ask_confirmation(f"Remove {account or format_count(len(orders), 'account')} and order the erasure?", yes)
+    seqs = []
+    for order in orders:
+        # A second removal would end the grants that the first kept.
+        if not preview.directory.person(order.account).is_blocked:
+            send_directory_change(config, plan_removal(actor, order.account).command, key, f"remove {order.account}")
+        seqs.append(send_directory_change(config, order, key, f"order the erasure of {order.account}"))
+        click.echo(f"Removed {order.account}, and logged erasure order {seqs[-1]}.")
+    echo(f"Next: stop the cluster, run `aulario erase {max(seqs)}` on every machine, and start the cluster.")
 
 
-def _print_erasure_preview(account: str, preview: ErasurePreview) -> None:
-    events, texts = format_count(preview.mention_count, "event"), format_count(preview.own_text_count, "text")
-    echo(f"The address or a name would be erased from {events}, and {texts} that the person wrote would become *.")
-    if not preview.mention_count:
-        echo("note: the log does not mention this person; check the spelling", err=True)
-    if preview.matches:
-        click.echo("These texts match. Check that none is about another person:")
-    for text, count in sorted(preview.matches.items()):
-        click.echo(f"  {count:>4}  {printable_text(text)}")
-    is_removed = preview.directory.person(account).is_blocked
-    if not is_removed and (grants := preview.directory.grants_ended_by(PersonRemoved(account))):
-        echo("These would be revoked. To keep those that the person created, run `people remove --keep-created` first:")
-        for grant in grants:
-            click.echo(f"  {printable_text(grant_from_log(grant).describe())}")
-    echo(
-        "An erased address is no longer blocked: first disable it at the identity provider, the proxy and the "
-        "messenger. Also remove the person from your course lists, or the next import restores the address and name."
-    )
+def _print_erasure_preview(orders: Sequence[ErasureOrdered], preview: ErasurePreview) -> None:
+    directory, accounts = preview.directory, {order.account for order in orders}
+    removals = [PersonRemoved(account) for account in accounts if not directory.person(account).is_blocked]
+    sections = {
+        "To erase:": [" | ".join((order.account, *order.names)) for order in orders],
+        "Ordered earlier, and erased in the same run:": directory.pending_erasures.keys() - accounts,
+        "These texts would change. Check that none is about another person:": [
+            f"{old} -> {new} ({format_count(count, 'time')})" for (old, new), count in preview.changes.items()
+        ],
+        "These reasons and contacts would remain, because they were entered for a faculty:": preview.staff_texts,
+        "These matches would remain, because they name a program, key or namesake:": preview.matching_texts,
+        "These names stand beside an account, but were not given. Add any that is theirs:": preview.other_names,
+        "Remove the account from the list of these classes, or its next import restores it:": preview.listed_classes,
+        "These would be revoked. To keep those that the person created, run `people remove --keep-created` first:": [
+            grant_from_log(grant).describe() for removal in removals for grant in directory.grants_ended_by(removal)
+        ],
+    }
+    for heading, lines in sections.items():
+        if lines:
+            echo(heading)
+            click.echo("\n".join(f"  {printable_text(line)}" for line in sorted(lines)))
+    for account in sorted(preview.unknown_accounts):
+        echo(f"note: the log does not have the account {account}; check the spelling", err=True)
+    echo("An erased address is no longer blocked: first disable it at the identity provider, proxy and messenger.")
 
 
 @people.command()

@@ -202,7 +202,9 @@ def read_content(file: IO[bytes]) -> bytes:
     return data
 
 
-def read_candidate_tables(data: bytes, *, verbatim: bool = False, text_rows_max: int = TABLE_ROWS_MAX) -> DecodedFile:
+def read_candidate_tables(
+    data: bytes, *, verbatim: bool = False, text_rows_max: int = TABLE_ROWS_MAX, allows_one_column: bool = False
+) -> DecodedFile:
     """Return the candidate tables of a file, or raise `InvalidImportFile`.
 
     With `verbatim`, cells are read as stored: escapes are kept, number formats are ignored and error cells are empty.
@@ -224,6 +226,8 @@ def read_candidate_tables(data: bytes, *, verbatim: bool = False, text_rows_max:
     if max(text.count("\n"), text.count("\r")) > _LINES_MAX:
         raise InvalidImportFile(Diagnostic("too_long", (str(_LINES_MAX),)))
     clean = without_invisible if verbatim else _unescape
+    if allows_one_column and not any(separator in text for separator in SEPARATORS):
+        text = text.rstrip() + ","
     tables = [_parse_delimited(text, separator, clean, text_rows_max) for separator in SEPARATORS]
     if not any(table.regular_row_count for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))

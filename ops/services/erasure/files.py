@@ -16,7 +16,7 @@ from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.model import FEED
 from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import log_directory, running_config_path
-from ops.services.erasure.mentions import ERASED_TEXT, Mentions, redact_phrases
+from ops.services.erasure.mentions import ERASED_TEXT, MentionIndex, redact_phrases
 from projections.rooms.domain.accounts import account_of
 
 
@@ -55,7 +55,7 @@ def delete_paths(paths: Iterable[Path]) -> None:
         flush_directory(path.parent)
 
 
-def scrub_web_files(directory: Path, mentions: Mentions, own_texts: Collection[str]) -> None:
+def scrub_web_files(directory: Path, mentions: MentionIndex, own_texts: Collection[str]) -> None:
     _scrub_grants(GrantFiles(directory), mentions)
     if (path := audit_trail_path(directory)).exists():
         with path.open(encoding="utf-8", errors="replace") as lines:
@@ -64,14 +64,15 @@ def scrub_web_files(directory: Path, mentions: Mentions, own_texts: Collection[s
         _scrub_mail_draft(path, mentions, own_texts)
 
 
-def _scrub_grants(files: GrantFiles, mentions: Mentions) -> None:
+def _scrub_grants(files: GrantFiles, mentions: MentionIndex) -> None:
     for kind, secret_hash in files.list_kinds_and_hashes():
         if (grant := files.get(kind, secret_hash)) is None:
             continue
         holders = (grant.name,) if kind == FEED else (grant.name, grant.creator)
         name = grant.name if kind == FEED else mentions.pseudonymize(grant.name)
         scrubbed = grant._replace(name=name, creator=mentions.pseudonymize(grant.creator))
-        if mentions.account in map(account_of, holders):  # only the block keeps it from working, and erasure lifts that
+        # Only the block keeps the person's grant from working, and erasure lifts that.
+        if any(mentions.is_person(account_of(holder)) for holder in holders):
             files.delete(grant)
         elif scrubbed != grant:
             files.write(scrubbed)
@@ -80,11 +81,12 @@ def _scrub_grants(files: GrantFiles, mentions: Mentions) -> None:
             files.add_revocation(grant_id, reason, None)
 
 
-def _scrub_action(line: str, mentions: Mentions) -> str:
+def _scrub_action(line: str, mentions: MentionIndex) -> str:
     try:
         action = json.loads(line)
     except ValueError:  # a power cut can tear a line
         return mentions.redact(line)
+    # The trail records no roles, so a refused note of a lecturer looks like a reason of staff. The log keeps those.
     if action.get("reason") and mentions.is_person(action["who"]):
         action["reason"] = ERASED_TEXT
     return json.dumps(_map_texts(action, mentions.pseudonymize), ensure_ascii=False) + "\n"
@@ -94,7 +96,7 @@ def _list_mail_drafts(directory: Path) -> list[Path]:
     return sorted(web_directory(directory).glob("mail-*/*"))
 
 
-def _scrub_mail_draft(path: Path, mentions: Mentions, own_texts: Collection[str]) -> None:
+def _scrub_mail_draft(path: Path, mentions: MentionIndex, own_texts: Collection[str]) -> None:
     try:
         message = json.loads(path.read_bytes()) if path.suffix == ".json" else None
     except ValueError:

@@ -44,9 +44,9 @@ The latest one holds a checkpoint of the rewritten log, the only one until the s
 
 
 class LogStatus(NamedTuple):
-    """The order as a log has it, or None if the log is empty."""
+    """A log's orders up to the requested one, without cancelled ones. Only an empty log has none."""
 
-    order: ErasureOrdered | None
+    orders: dict[int, ErasureOrdered]
     was_erased_here: bool = False
 
 
@@ -58,18 +58,29 @@ class RewriteResult(NamedTuple):
 
 
 def inspect_log(data: Path, order_seq: int) -> LogStatus:
-    """Find an order in a stopped server's log. Raises LogDamaged, or OperationError if it cannot be carried out."""
+    """Read a stopped server's orders. Raises LogDamaged, or OperationError if `order_seq` cannot be carried out."""
     if problems := find_structural_damage(data):
         raise log_damaged_error(data, problems[0])
     with open_log_readonly(data) as log:
         if not log.head().seq:
-            return LogStatus(None)
+            return LogStatus({})
         orders = find_erasure_orders(log.find_batches_containing(ORDER_MARKER, log.head().seq))
         if order_seq not in orders:
             raise _missing_order_error(data, log, order_seq)
-        if not orders[order_seq].is_done:
-            _require_first_pending(data, log, order_seq, min(seq for seq in orders if not orders[seq].is_done))
-        return LogStatus(orders[order_seq], log.record(f"{_ERASED_PREFIX}{order_seq}") is not None)
+        pending_seqs = _list_pending_orders(
+            log, min((seq for seq in orders if not orders[seq].is_done), default=order_seq)
+        )
+        orders = {
+            seq: order for seq, order in orders.items() if seq <= order_seq and (order.is_done or seq in pending_seqs)
+        }
+        if order_seq not in orders:
+            raise OperationError(
+                f"order {order_seq} was cancelled or replaced in the log in {data}; start the cluster without any "
+                "server that was erased already, and see `aulario status`. Empty such a server only once another one "
+                "is the primary",
+                REFUSED,
+            )
+        return LogStatus(orders, log.record(f"{_ERASED_PREFIX}{order_seq}") is not None)
 
 
 def _missing_order_error(data: Path, log: LmdbLog, order_seq: int) -> OperationError:
@@ -78,28 +89,21 @@ def _missing_order_error(data: Path, log: LmdbLog, order_seq: int) -> OperationE
             f"event {order_seq} is not an erasure order; check the number in `aulario status`", REFUSED
         )
     return OperationError(
-        f"the log in {data} lacks order {order_seq}; check the number. Only if `aulario erase {order_seq}` accepts the "
-        f"log of another server: move {data} away, run `aulario init --only {log.identity.node}`, and repeat this "
-        "command. The server refills from the erased one when it starts",
+        f"the log in {data} lacks order {order_seq}; check the number. If this server was down, start the cluster "
+        f"without it. Only once `aulario status` shows a primary, start this server to let it catch up or, if the "
+        f"primary was erased already, move {data} away, run `aulario init --only {log.identity.node}`, and repeat this "
+        "command",
         REFUSED,
     )
 
 
-def _require_first_pending(data: Path, log: LmdbLog, order_seq: int, from_seq: int) -> None:
+def _list_pending_orders(log: LmdbLog, from_seq: int) -> list[int]:
     directory = Directory()
     for batch in log.batches(from_seq):
         for seq, entry in enumerate(batch.entries, batch.first_seq):
             if entry.type in (ErasureOrdered.__name__, RolesAssigned.__name__):
                 directory.apply(record_of(entry), seq, batch.ts_us)  # type: ignore[arg-type]
-    pending_seqs = directory.list_pending_erasures()
-    if order_seq not in pending_seqs:
-        raise OperationError(
-            f"order {order_seq} was cancelled or replaced in the log in {data}; start the cluster, and see "
-            "`aulario status`. If another server was erased already, first empty it, so that it refills from this one",
-            REFUSED,
-        )
-    if order_seq != pending_seqs[0]:  # where names overlap, another sequence would give another log
-        raise OperationError(f"an earlier order is pending; run `aulario erase {pending_seqs[0]}` first", REFUSED)
+    return directory.list_pending_erasures()
 
 
 def read_chunks(log: LmdbLog, progress: Progress, label: str) -> Iterator[Sequence[Batch]]:
@@ -114,13 +118,13 @@ def read_chunks(log: LmdbLog, progress: Progress, label: str) -> Iterator[Sequen
 
 
 def write_rewritten_log(
-    data: Path, target: Path, order_seq: int, order: ErasureOrdered, seed: bytes | None, progress: Progress
+    data: Path, target: Path, orders: dict[int, ErasureOrdered], seed: bytes | None, progress: Progress
 ) -> RewriteResult:
     """Create the rewritten log in `target`, with the identity, commit point and records of the original.
 
     `seed` is the server's signing key.
     """
-    rewriter, effects = LogRewriter(order_seq, order), {}
+    rewriter, effects = LogRewriter(orders), {}
     with open_log_readonly(data) as log, closing(LmdbLog.create(target, log.identity)) as new_log:
         for batches in read_chunks(log, progress, f"rewriting {data.name}"):
             new_batches = []
@@ -135,9 +139,10 @@ def write_rewritten_log(
             raise log_damaged_error(data, f"the chain ends at seq {new_log.head().seq}, before seq {log.head().seq}")
         # An earlier erasure's checkpoint has a hash of the old log, which would confirm a guessed address.
         records = {name: b"" if name.startswith(_ERASED_PREFIX) else value for name, value in log.records().items()}
-        records[f"{_ERASED_PREFIX}{order_seq}"] = _sign_checkpoint(new_log, log.commit_seq(), seed)
+        records |= {f"{_ERASED_PREFIX}{seq}": b"" for seq in orders}
+        records[f"{_ERASED_PREFIX}{max(orders)}"] = _sign_checkpoint(new_log, log.commit_seq(), seed)
         new_log.write(LogWrite(commit_seq=log.commit_seq(), records=list(records.items())))
-    return RewriteResult(effects, set().union(*rewriter.own_texts.values()))
+    return RewriteResult(effects, rewriter.own_texts)
 
 
 def _sign_checkpoint(log: LmdbLog, seq: int, seed: bytes | None) -> bytes:
@@ -159,11 +164,18 @@ def check_signatures(data: Path, target: Path, checkpoints: Sequence[SignedCheck
     is_covered = False
     with open_log_readonly(data) as log, open_log_readonly(target) as new_log:
         for checkpoint, _signature in checkpoints:
+            if (
+                checkpoint.node != log.identity.node
+                and checkpoint.seq > log.commit_seq()
+                and checkpoint.epoch > log.head().epoch
+            ):
+                continue  # a later primary may have replaced the uncommitted events
             # A server that was erased and started before this one has signed the rewritten history.
             if (problem := find_contradiction(log, checkpoint)) and find_contradiction(new_log, checkpoint):
                 raise LogContradicted(
-                    f"the log in {data} is not what was signed: {problem}; keep every data directory as it is, and "
-                    "run `aulario log verify` on each machine"
+                    f"the log in {data} is not what was signed: {problem}; keep every data directory as it is. If an "
+                    "erasure was begun, finish it on every machine, with the same release and the highest order that a "
+                    "server carried out. Otherwise run `aulario log verify` on each machine"
                 )
             is_covered |= checkpoint.seq <= log.head().seq
     return is_covered

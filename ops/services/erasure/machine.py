@@ -1,4 +1,4 @@
-"""Carry out an erasure order on one machine.
+"""Carry out erasure orders on one machine.
 
 Nothing changes until the rewritten copy of every local log has passed its checks. The other files are scrubbed next,
 while the old log still tells the address, and the logs are swapped last. A crash therefore leaves each server with its
@@ -34,7 +34,7 @@ from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.log.checkpoint_evidence import collect_checkpoint_evidence
 from ops.log.subprocess_reader import SubprocessIterator, call_in_child_process
 from ops.services.erasure import files, logs
-from ops.services.erasure.mentions import Mentions
+from ops.services.erasure.mentions import MentionIndex
 from ops.services.erasure.order import require_erasable_configuration
 from projections.rooms.directory.events import ErasureOrdered
 
@@ -44,9 +44,9 @@ _SPARE_BYTES: Final = 4 << 20
 
 
 class ErasureResult(NamedTuple):
-    """The data directories whose logs were rewritten now, and those that were erased before."""
+    """The data directories whose logs were rewritten now, with their orders, and those that were erased before."""
 
-    rewritten: list[Path]
+    rewritten: dict[Path, dict[int, ErasureOrdered]]
     already_erased: list[Path]
 
 
@@ -67,12 +67,19 @@ def erase_on_machine(
             statuses[data] = call_in_child_process(data, partial(logs.inspect_log, data, order_seq))
         if not statuses and not config.witness.data.is_dir():
             raise OperationError(f"{directory} has no server or witness; run this on their machines", REFUSED)
-        orders = {data: status.order for data, status in statuses.items() if status.order is not None}
-        pending = {data: order for data, order in orders.items() if not order.is_done}
-        erased = [data for data in orders if data not in pending]
+        orders = {data: status.orders for data, status in statuses.items() if status.orders}
+        if len(set(map(frozenset, orders.values()))) > 1:
+            remedy = "start the cluster, wait until the servers are in sync, stop it, and repeat this command"
+            raise OperationError(f"an order was cancelled in only one of this machine's logs; {remedy}", REFUSED)
+        erased = [data for data in orders if orders[data][order_seq].is_done]
+        pending = {
+            data: {seq: order for seq, order in orders[data].items() if not order.is_done}
+            for data in orders
+            if data not in erased
+        }
 
         if pending:
-            _rewrite_logs(config, directory, order_seq, pending, progress)
+            _rewrite_logs(config, directory, pending, progress)
         elif statuses and not any(status.was_erased_here for status in statuses.values()):
             paths = files.list_scrubbable_files(directory) + files.list_unsearchable_files(config, directory)
             if paths:
@@ -83,7 +90,7 @@ def erase_on_machine(
             reason = "These checkpoints may be from before the erasure, and would stop the servers. Keep them unless"
             confirm_deletion(f"{reason} `aulario erase {order_seq}` succeeds on every server", stale)
             files.delete_paths(stale)
-    return ErasureResult(list(pending), erased)
+    return ErasureResult(pending, erased)
 
 
 @contextmanager
@@ -107,15 +114,16 @@ def _lock_stopped_machine(config: ClusterConfig, directory: Path) -> Iterator[No
 
 
 def _rewrite_logs(
-    config: ClusterConfig, directory: Path, order_seq: int, pending: dict[Path, ErasureOrdered], progress: logs.Progress
+    config: ClusterConfig, directory: Path, pending: dict[Path, dict[int, ErasureOrdered]], progress: logs.Progress
 ) -> None:
-    order = next(iter(pending.values()))
-    require_erasable_configuration(config, config_path(directory), order.account)
+    orders = max(pending.values(), key=len)
+    for order in orders.values():
+        require_erasable_configuration(config, config_path(directory), order.account)
     _require_free_space(directory, list(pending))
     own_texts: set[str] = set()
     try:
         for data in pending:
-            own_texts |= _prepare_new_log(config, data, order_seq, order, progress)
+            own_texts |= _prepare_new_log(config, data, pending[data], progress)
     except BaseException:
         for data in pending:
             shutil.rmtree(data / _NEW_LOG, ignore_errors=True)
@@ -124,7 +132,7 @@ def _rewrite_logs(
         raise
 
     files.delete_paths(files.list_unsearchable_files(config, directory))
-    files.scrub_web_files(directory, Mentions(order_seq, order), own_texts)
+    files.scrub_web_files(directory, MentionIndex(orders), own_texts)
     for data in pending:
         files.delete_paths([data / snapshot_files.DIRECTORY])
         for name in (HISTORY_FILE, HEADS_DIRECTORY):
@@ -150,15 +158,16 @@ def _require_free_space(directory: Path, data_dirs: Sequence[Path]) -> None:
 
 
 def _prepare_new_log(
-    config: ClusterConfig, data: Path, order_seq: int, order: ErasureOrdered, progress: logs.Progress
+    config: ClusterConfig, data: Path, orders: dict[int, ErasureOrdered], progress: logs.Progress
 ) -> set[str]:
-    """Write and check a server's rewritten log, and return the person's texts. Each step frees its memory."""
+    """Write and check a server's rewritten log, and return the blanked texts. Each step frees its memory."""
     target, call = data / _NEW_LOG, partial(call_in_child_process, data)
     name = next(server.name for server in config.servers if server.data == data)
     seed = SigningKeys(config.keys, name).seed if config.security == CURVE else None
-    result = call(partial(logs.write_rewritten_log, data, target, order_seq, order, seed, progress))
+    result = call(partial(logs.write_rewritten_log, data, target, orders, seed, progress))
     evidence = collect_checkpoint_evidence(data, config)
-    evidence.add(call(partial(logs.read_erasure_checkpoints, data)), "in the log")
+    for local in filter(has_log, (server.data for server in config.servers)):  # another release may have erased one
+        evidence.add(call_in_child_process(local, partial(logs.read_erasure_checkpoints, local)), "in the log")
     checkpoints = [
         *evidence.verified_checkpoints(),
         *collect_checkpoint_evidence(data / _STAGING, config).verified_checkpoints(),

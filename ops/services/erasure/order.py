@@ -1,43 +1,31 @@
-"""Preview an erasure, and plan its order."""
+"""Read whom to erase, and plan the orders."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from functools import partial
+from collections.abc import Iterable
 from pathlib import Path
-from typing import NamedTuple
+from typing import IO, Final
 
 from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
 from ops.errors import REFUSED, USAGE, OperationError
-from ops.log.reader import open_log_readonly
-from ops.log.subprocess_reader import call_in_child_process
-from ops.services.erasure.logs import Progress, read_chunks
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.tables import read_candidate_tables, read_content
+from ops.lists.tables.cells import is_placeholder
 from ops.services.erasure.mentions import Mentions
-from ops.services.erasure.rewrite import LogRewriter
 from ops.services.plans import Actor, CommandPlan
-from projections.rooms.directory.commands import NOT_ACTIVATED_REASON
 from projections.rooms.directory.erasure import ERASED_NAMES_MAX
 from projections.rooms.directory.events import ErasureOrdered
-from projections.rooms.directory.state import Directory
 from projections.rooms.domain.accounts import account_of
-from projections.rooms.domain.event_declarations import required_level
 
-
-class ErasurePreview(NamedTuple):
-    """The counts and `matches` of `LogRewriter`, and the directory before the order."""
-
-    mention_count: int
-    own_text_count: int
-    matches: Mapping[str, int]
-    directory: Directory
+PEOPLE_MAX: Final = 5_000
 
 
 def plan_erasure(actor: Actor, account: str, names: Iterable[str]) -> CommandPlan[ErasureOrdered]:
     """Order the erasure of a removed person. Raises OperationError."""
     clean_names = sorted(set(map(clean_text, names)))
     if len(clean_names) > ERASED_NAMES_MAX:
-        raise OperationError(f"an order may have at most {ERASED_NAMES_MAX} names; remove some", USAGE)
+        raise OperationError(f"{account} has more than {ERASED_NAMES_MAX} names; remove some", USAGE)
     for name in clean_names:
         if not is_name(name) or sum(map(str.isalpha, name)) < 2:
             raise OperationError(f"{name!r} is not a name; enter it as it was written, such as 'Ana Ruiz'", USAGE)
@@ -57,19 +45,31 @@ def require_erasable_configuration(config: ClusterConfig, path: Path, account: s
         raise OperationError(f"{path} names {account}; delete that entry on every machine first", REFUSED)
 
 
-def preview_erasure(data: Path, order: ErasureOrdered, progress: Progress) -> ErasurePreview:
-    """Rewrite a log without storing the result. Raises OperationError if the order could not be carried out."""
-    return call_in_child_process(data, partial(_rewrite_without_storing, data, order, progress))
-
-
-def _rewrite_without_storing(data: Path, order: ErasureOrdered, progress: Progress) -> ErasurePreview:
-    with open_log_readonly(data) as log:
-        rewriter = LogRewriter(10 * log.head().seq, order)  # a pseudonym at least as long as the real one
-        for batches in read_chunks(log, progress, "searching events"):
-            for batch in batches:
-                rewriter.rewrite(batch)
-    directory = rewriter.history.directory
-    if directory.format_level < required_level(ErasureOrdered):
-        raise OperationError(f"cannot order an erasure: {NOT_ACTIVATED_REASON}", REFUSED)
-    own_texts = set().union(*rewriter.own_texts.values())
-    return ErasurePreview(rewriter.mention_count, len(own_texts), rewriter.matches, directory)
+def read_people(file: IO[bytes]) -> dict[str, list[str]]:
+    """Return the names of each account in a table whose rows have an address, and one name in each other cell."""
+    try:
+        tables = read_candidate_tables(read_content(file), allows_one_column=True).tables
+    except InvalidImportFile as error:
+        raise OperationError(f"{file.name}: {error}", USAGE) from None
+    if len(tables) > 1 and tables[0].sheet is not None:
+        raise OperationError(f"{file.name} has several sheets; save only the one with the people to erase", USAGE)
+    table = max(tables, key=lambda table: sum(any(map(account_of, row.cells)) for row in table.rows))
+    people: dict[str, list[str]] = {}
+    for row in table.rows:
+        cells = [cell for cell in map(clean_text, row.cells) if not is_placeholder(cell)]
+        accounts = list(filter(None, map(account_of, cells)))
+        if "@" not in "".join(header := table.rows[0].cells) and "".join(row.cells[len(header) :]):
+            problem = f"{file.name}, line {row.line}, has more cells than the header"
+            raise OperationError(f"{problem}; put quotes around a name with a comma", USAGE)
+        if len(accounts) == 1:
+            people.setdefault(accounts[0], []).extend(cell for cell in cells if not account_of(cell))
+        elif row is not table.rows[0] or "@" in "".join(cells):
+            problem = f"{file.name}, line {row.line}, has {len(accounts)} addresses"
+            raise OperationError(f"{problem}; give each row one address, and one name in each other cell", USAGE)
+        elif sum(not title.lower().startswith(("name", "nombre")) for title in cells) > 1:
+            # A department or a first name would be erased from everyone's texts.
+            problem = f"{file.name} has the columns {', '.join(cells)}"
+            raise OperationError(f"{problem}; keep only the addresses, and full names under the title name", USAGE)
+    if not 0 < len(people) <= PEOPLE_MAX or table.is_truncated:
+        raise OperationError(f"{file.name} has no addresses or too many; list 1 to {PEOPLE_MAX} people", USAGE)
+    return people

@@ -26,7 +26,7 @@ from ops.cluster.grants.files import GrantFiles
 from ops.cluster.grants.model import FEED, LINK, AccessGrant
 from ops.config.directory import config_in_force
 from ops.errors import OperationError
-from ops.services.erasure import rewrite
+from ops.services.erasure import event_parts
 from ops.services.erasure.files import list_set_aside_logs
 from ops.services.erasure.machine import erase_on_machine
 from ops.web.mail.relay import Draft
@@ -192,21 +192,80 @@ def test_cancelled_order_is_refused(machine):
     assert_refused(machine, 1, "was cancelled")
 
 
-def test_orders_are_carried_out_in_their_order_during_one_stop(machine):
-    later_seq, last_seq = machine.campus.order(JUANA, ()), machine.campus.order("bea@example.edu", ())
+def order_more(machine, *accounts):
+    """Order further erasures in both logs, and return their numbers."""
+    seqs = [machine.campus.order(account, ()) for account in accounts]
     for name in "ab":
         write_log(machine.directory, name, machine.campus.batches)
-    assert_refused(machine, 1, f"run `aulario erase {machine.order_seq}` first", order_seq=later_seq)
+    return seqs
 
-    for order_seq in (machine.order_seq, later_seq, last_seq):
-        erase_in_this_process(machine.directory, order_seq)
-    assert b"@example.edu" not in read_log(machine.directory / "server-a")[3][-1].data
+
+def test_orders_up_to_the_given_one_give_the_same_result_together_as_one_by_one(machine, tmp_path):
+    later_seq, _ = order_more(machine, JUANA, "bea@example.edu")
+    reference = shutil.copytree(machine.directory, tmp_path / "reference")
+    for order_seq in (machine.order_seq, later_seq):
+        erase_in_this_process(reference, order_seq)
+
+    assert "erased 2 accounts" in erase(machine, order_seq=later_seq).stdout
+    together, one_by_one = (
+        contents(each) | {f"server-{name}/data.mdb": read_log(each / f"server-{name}") for name in "ab"}
+        for each in (machine.directory, reference)
+    )
+    assert together == one_by_one
+    log = contents(machine.directory)["server-a/data.mdb"]
+    assert JUANA.encode() not in log and b"bea@example.edu" in log
+
+
+def test_earlier_order_that_only_one_log_cancels_is_refused(machine):
+    [later_seq] = order_more(machine, JUANA)
+    machine.campus.change(RolesAssigned(ANA, ()))
+    write_log(machine.directory, "a", machine.campus.batches)
+    assert_refused(machine, 1, "cancelled in only one", order_seq=later_seq)
+
+    write_log(machine.directory, "b", machine.campus.batches)
+    assert "erased 1 account" in erase(machine, order_seq=later_seq).stdout
+    assert NOTE.encode() in contents(machine.directory)["server-a/data.mdb"]
+
+
+def test_forgotten_server_is_erased_although_it_has_the_other_ones_new_checkpoint(machine, tmp_path):
+    [later_seq], directory = order_more(machine, JUANA), machine.directory
+    machine.campus.book("only on b", weekly("TH 08:00-10:00"))
+    write_log(directory, "b", machine.campus.batches)
+    away = (directory / "server-b").rename(tmp_path / "away")
+    erase_in_this_process(directory, later_seq)
+    away.rename(directory / "server-b")
+    erased = read_log(directory / "server-a")[3]
+    sign_log(directory, "a", erased[-1])
+
+    assert_refused(machine, 4, "the highest order that a server carried out")
+    assert erase(machine, order_seq=later_seq).returncode == 0
+    assert read_log(directory / "server-b")[3][:-1] == erased
+
+
+def test_server_whose_uncommitted_event_a_later_primary_replaced_is_erased(machine):
+    machine.campus.begin_epoch()
+    *common, lost, takeover = machine.campus.batches
+    takeover = encode_batch(lost.epoch + 1, lost.first_seq, common[-1].hash, takeover.ts_us, takeover.entries)
+    write_log(machine.directory, "b", [*common, takeover])
+    sign_log(machine.directory, "b", takeover)
+    erase_in_this_process(machine.directory, machine.order_seq)
+    assert files_with_traces(machine.directory) == []
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_reading_as_root_creates_no_file_in_another_users_log(machine):
+    erase(machine)
+    data = machine.directory / "server-a"
+    (data / "lock.mdb").unlink()
+    for path in (data, *data.rglob("*")):
+        os.chown(path, 65534, 65534)
+    for command in (["log", "export"], ["log", "verify"], ["allocations"], ["audit", "check"], ["replay"]):
+        assert aulario(*command, data).stdout
+    assert {path.stat().st_uid for path in data.rglob("*")} == {65534}
 
 
 def test_log_that_is_forged_between_two_erasures_is_refused(machine):
-    later_seq = machine.campus.order(JUANA, ())
-    for name in "ab":
-        write_log(machine.directory, name, machine.campus.batches)
+    [later_seq] = order_more(machine, JUANA)
     erase_in_this_process(machine.directory, machine.order_seq)
     with closing(LmdbLog.open(machine.directory / "server-b")) as log:
         batches, records = list(log.batches()), list(log.records().items())
@@ -263,14 +322,14 @@ def test_disk_without_room_is_refused(machine, disk):
 
 
 def test_rewrite_that_changes_an_allocation_is_refused(machine, monkeypatch):
-    rewrite_event, before = rewrite.rewrite_event, contents(machine.directory)
+    rewrite_event, before = event_parts.rewrite_event, contents(machine.directory)
 
     def move_to_other_room(entry, replace):
         if (entry.type, entry.request_id) == ("Reserved", "class"):
             entry = entry._replace(body=(*entry.body[:8], (1,), *entry.body[9:]))
         return rewrite_event(entry, replace)
 
-    monkeypatch.setattr(rewrite, "rewrite_event", move_to_other_room)
+    monkeypatch.setattr(event_parts, "rewrite_event", move_to_other_room)
     with pytest.raises(OperationError, match="different allocations"):
         erase_in_this_process(machine.directory, machine.order_seq)
     assert contents(machine.directory) == before
@@ -310,6 +369,7 @@ def wait_for_lock(data):
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("step", [11, pytest.param(1, marks=pytest.mark.prove)])
 def test_killing_the_command_at_each_file_operation_loses_nothing(machine, tmp_path, step):
+    [machine.order_seq] = order_more(machine, "bea@example.edu")
     servers, reference = ("server-a", "server-b"), shutil.copytree(machine.directory, tmp_path / "reference")
     erase_in_this_process(reference, machine.order_seq)
     states = set()

@@ -7,10 +7,10 @@ import pytest
 from es.codec import encode_batch
 from es.limits import BATCH_BYTES_MAX, ENTRY_BYTES_MAX
 from ops.errors import OperationError
-from ops.services.erasure.mentions import Mentions
+from ops.services.erasure.mentions import MentionIndex, Mentions
 from ops.services.erasure.rewrite import LogRewriter
 from ops.text.reasons import ROW_MISSING
-from projections.rooms.commands import Release
+from projections.rooms.commands import Change, Release
 from projections.rooms.directory.erasure import find_erasure_orders, pseudonym_of
 from projections.rooms.directory.events import (
     ErasureOrdered,
@@ -27,18 +27,19 @@ from projections.rooms.domain.origin import Origin, short_digest
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.personal_data import ACCOUNT, rewrite_event
 from projections.rooms.replay import VerifiedReplay
+from projections.rooms.upcast import record_of
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.kept_logs import full_history, open_stored_log, stored_log_names
 from tests.unit.ops.erasure.campus import ANA, JUANA, NAMES, NOTE, ErasureCampus, campus_with_ana, imported
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
-from tests.unit.rooms.ruled_campus import NEXT_WEEK, TERM, on, weekly
+from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, on, weekly
 
 ANA_AS_COORDINATOR = Attribution(ANA, OIDC, role="faculty:1")
 
 
 def rewrite(batches, order_seq, order):
     """Return the rewritten batches, after checking the rules and each event's effect on the allocations."""
-    rewriter = LogRewriter(order_seq, order)
+    rewriter = LogRewriter({order_seq: order})
     new_batches = [rewriter.rewrite(batch) for batch in batches]
     assert VerifiedReplay().apply(new_batches) == VerifiedReplay().apply(batches)
     assert [(each.epoch, each.last_seq, each.ts_us) for each in new_batches] == [
@@ -116,7 +117,7 @@ def test_note_is_erased_where_another_persons_amendment_repeats_it():
     assert booking(batches, "same words").requirements.details == (("note", NOTE),)
 
 
-def test_erasing_a_coordinator_keeps_the_texts_of_lists_and_of_other_people():
+def test_erasing_a_coordinator_keeps_what_they_entered_for_the_faculty():
     campus = ErasureCampus()
     campus.ask("talk", on(NEXT_WEEK, details=(("note", "Eva's note"),)))
     campus.answer("talk")
@@ -126,10 +127,61 @@ def test_erasing_a_coordinator_keeps_the_texts_of_lists_and_of_other_people():
     campus.do(Release("row", 1, "faculty:1", ROW_MISSING, attribution=ANA_AS_COORDINATOR))
 
     batches = erase(campus)
-    assert booking(batches, "talk").requirements.details == (("note", "Eva's note"), ("setup", "*"))
-    assert "repairs" in text_of(campus.batches) and "repairs" not in text_of(batches)
+    assert booking(batches, "talk").requirements.details == (("note", "Eva's note"), ("setup", "my words"))
+    assert "repairs" in text_of(batches)
     assert booking(batches, "row").requirements == campus.booking("row").requirements
     assert ROW_MISSING in text_of(batches)
+
+
+def test_coordinators_reason_is_blanked_only_for_a_class_that_they_taught():
+    campus = ErasureCampus()
+    campus.book("by account", weekly("MO 08:00-10:00", accounts=(ANA,)), room="A1")
+    campus.book("by name", weekly("TU 08:00-10:00", details=(("instructor", "Ana Muñoz"),)), room="A2")
+    campus.book("other", weekly("WE 12:00-14:00", accounts=(JUANA,)), room="A2")
+    for name in ("by account", "by name", "other"):
+        campus.amend(name, ANA_AS_COORDINATOR, seats=12)
+    moves = (Change(1, "by account", "A1", "A2"),)
+    campus.correct(ANA_AS_COORDINATOR._replace(role=OPERATOR), OPERATOR, closes=("A1",), changes=moves)
+
+    records = [record_of(entry) for batch in erase(campus) for entry in batch.entries if entry.type == "Corrected"]
+    assert [record.reason for record in records] == ["*", "*", "repairs", "repairs"]
+
+
+@pytest.mark.parametrize(
+    ("versions", "expected"),
+    [
+        ([("Ana Muñoz", JUANA)], "Ana Muñoz"),
+        ([("Ana Muñoz Gil", JUANA)], "Ana Muñoz Gil"),
+        ([(f"Ana Gil, for {ANA}", JUANA)], "Ana Gil, for *"),
+        ([("Dr. Ana Muñoz", ANA)], "Dr. *"),
+        ([("Ana Muñoz Gil; Ana Muñoz", ANA, JUANA)], "Ana Muñoz Gil; *"),
+        ([("Ana Muñoz", ANA), ("Ana Muñoz Gil", JUANA)], "Ana Muñoz Gil"),
+        ([("Dr. Ana Muñoz", ANA), ("Dr. Ana Muñoz", JUANA)], "Dr. *"),
+        ([("Ana Muñoz",), ("Ana Muñoz", JUANA)], "*"),
+        ([("Ana Muñoz Gil", JUANA), ("Ana Muñoz Gil", ANA, JUANA)], "Ana Muñoz Gil"),
+    ],
+)
+def test_accounts_tell_a_namesake_from_the_person(versions, expected):
+    campus, ((name, *accounts), *later) = ErasureCampus(), versions
+    campus.book("class", imported(weekly("MO 08:00-10:00", details=(("instructor", name),), accounts=tuple(accounts))))
+    for name, *accounts in later:
+        campus.amend("class", details=(("instructor", name), ("title", "Algebra")), accounts=tuple(accounts))
+
+    section = booking(erase(campus), "class")
+    assert dict(section.requirements.details)["instructor"] == expected
+    assert section.origin == Origin.of(section.at(0).requirements)
+
+
+def test_known_namesake_also_keeps_their_name_in_a_list_without_accounts():
+    campus, details = ErasureCampus(), (("instructor", "Ana Muñoz Gil"),)
+    campus.book("class", weekly("MO 08:00-10:00", details=details, accounts=(JUANA,)))
+    campus.book("exam", on(NEXT_WEEK, details=details))
+    assert booking(erase(campus), "exam").requirements.details == details
+
+
+@pytest.mark.parametrize(("name", "text"), [("Y\u0131lmaz", "YILMAZ"), ("ipek", "İPEK"), ("O'Neil, A.", "o'neil,  a.")])
+def test_index_finds_a_name_in_any_letter_case(name, text):
+    assert MentionIndex({1: ErasureOrdered(ANA, (name,))}).redact(f"by {text}") == "by *"
 
 
 def test_manual_edit_of_an_imported_booking_still_differs_from_its_row():
@@ -241,9 +293,9 @@ def test_event_or_batch_that_would_exceed_its_limit_is_refused(event_bytes, coun
     batch = encode_batch(1, 1, bytes(32), 0, [entry._replace(offset=offset) for offset in range(count)])
     assert len(batch.data) <= BATCH_BYTES_MAX
 
-    LogRewriter(10**30, ErasureOrdered(JUANA)).rewrite(batch)
+    LogRewriter({10**30: ErasureOrdered(JUANA)}).rewrite(batch)
     with pytest.raises(OperationError, match="larger than"):
-        LogRewriter(10**30, ErasureOrdered(ANA)).rewrite(batch)
+        LogRewriter({10**30: ErasureOrdered(ANA)}).rewrite(batch)
 
 
 def accounts_in(batches):
