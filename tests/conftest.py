@@ -58,6 +58,19 @@ def forget_logged_zone() -> None:
         module.set_logged_zone(None)
 
 
+@pytest.fixture(scope="module", autouse=True)
+def close_kept_connections() -> Generator[None]:
+    """Close the connections of senders that await garbage collection.
+
+    They would keep connecting to their cluster's ports, and a later cluster on those ports would count the refusals.
+    """
+    yield
+    if module := sys.modules.get("nodes.rooms.client.sender"):
+        for pool in list(module._pools.values()):
+            for client in list(pool.clients.values()):
+                client.close()
+
+
 def pytest_sessionstart() -> None:
     # Hypothesis also draws literals from whichever modules are imported, so the test order would change the examples.
     if settings.default.derandomize:
