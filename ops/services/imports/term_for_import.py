@@ -55,6 +55,11 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
         requirements = booking.requirements
         name = (origin and origin.name) or section_name(booking.program, requirements.group)
         names = name, *requirements.also
+        if origin and (origin.is_beside_classes or origin.meanings or not is_short_event(requirements)):
+            for name in names:
+                origins[booking.faculty_id, name].append((booking, origin))
+        if _release_or_dismissal_reason(booking) == ROW_MISSING:  # it only keeps a returning lab apart from its lecture
+            continue
         if origin and requirements.hours:
             timed_programs.add((booking.faculty_id, booking.sent_program))
             if origin.name:  # a later list may have renamed the course
@@ -65,9 +70,6 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
             # A section's lab, or its tutorial in another list, is no part of the same classes.
             owner = booking.faculty_id, origin.list_name, booking.parameters.classrooms > 0
             series_counts.update((name, *owner) for name in names)
-        if origin and (origin.is_beside_classes or origin.meanings or not is_short_event(requirements)):
-            for name in names:
-                origins[booking.faculty_id, name].append((booking, origin))
     parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
     divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
@@ -98,11 +100,11 @@ def _booked_part(booking: Booking, origin: Origin) -> BookedPart:
 
 
 def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[Booking, Origin | None]:
-    """Return the requests that a row may stand for, with their origins. They include those that were ended by hand."""
+    """Return the requests that a row may stand for, with their origins. Those whose rows left the list are last."""
     denials, origins = set(open_denials(history, term)), {}
-    for booking in history.bookings(term):
-        is_ended_by_hand = _release_or_dismissal_reason(booking) not in (None, *_IMPORT_REASONS)
-        if booking.parameters.fit and (booking.state == CONFIRMED or booking.row in denials or is_ended_by_hand):
+    for booking in sorted(history.bookings(term), key=lambda each: _release_or_dismissal_reason(each) == ROW_MISSING):
+        may_return = _release_or_dismissal_reason(booking) not in (None, ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE)
+        if booking.parameters.fit and (booking.state == CONFIRMED or booking.row in denials or may_return):
             origins[booking] = booking.origin
     replaced = {seq for origin in origins.values() if origin for seq in origin.replaces}
     return {

@@ -154,7 +154,9 @@ class ListComparison:
             corrects_rounding=replaces and not options.by_faculty,
             is_activated=state.directory.is_active,
         )
-        bookings = term_bookings(state, term, outcomes, requests, context.history)
+        known = term_bookings(state, term, outcomes, requests, context.history._replace(withdrawn=()))
+        withdrawn = {each for each in known if not each.is_active and each.outcome.seq in context.history.withdrawn}
+        bookings = [booking for booking in known if booking not in withdrawn]
         requests = with_known_spellings(requests, bookings, term.name)
         rows = list(self._build_list_rows(requests))
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
@@ -164,6 +166,7 @@ class ListComparison:
         self._pairing.run()
         if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
             self._pairing.pair_misread_exams()
+        self._withdrawn_by_row = self._pairing.find_returning_rows(withdrawn) if withdrawn else {}
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
@@ -283,11 +286,14 @@ class ListComparison:
         return self._options.adopts or row.index in self._options.overruled
 
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
-        row = _with_kept_values(row, replaced) if replaced else row
+        earlier = replaced or self._withdrawn_by_row.get(row.index, ())
+        row = _with_kept_values(row, earlier) if earlier else row
         replaces = tuple(booking.outcome.seq for booking in replaced)
         requirements, origin = row.request.fit or ANY, row.origin._replace(replaces=replaces)
-        if replaced and not row.request.has_stated_field(ACCOUNTS):  # a list without accounts removes none
-            requirements = self._merger.instructors.inherit(requirements, [each.outcome.fit for each in replaced])
+        # A list without accounts removes none, but an ended booking's accounts do not pass to another instructor.
+        sources = [each.outcome.fit for each in earlier if each.is_active or not _names_other_instructor(row, each)]
+        if sources and not row.request.has_stated_field(ACCOUNTS):
+            requirements = self._merger.instructors.inherit(requirements, sources)
             origin = origin.with_accounts(requirements.accounts)
         return _with_origin(row.request, requirements, origin)
 
@@ -322,9 +328,8 @@ class ListComparison:
             others = self._overlapping_bookings(
                 row, self._other_list_bookings.get((row.request.faculty_id, row.names[0]), ())
             )
-            return RowComparison(
-                self._new_request(row), hand_bookings=self._manual_bookings_of(row), other_lists=others
-            )
+            request = self._new_request(row)
+            return RowComparison(request, hand_bookings=self._manual_bookings_of(row), other_lists=others)
         booking = overlapping[0]
         fields = self._merger.changed_fields(row, booking)
         changes = list(self._merger.describe(row, booking, fields))
@@ -349,6 +354,10 @@ class ListComparison:
         corrected = merger.corrected_fields(booking)
         if HOURS in corrected and is_short_event(row.origin.times):  # a short course gets its dates and hours together
             corrected.add(DATES)
+        if merger.instructors.substitutes(booking.outcome.fit, booking.origin):  # they survive a handover
+            corrected.discard(ACCOUNTS)
+        if corrected.intersection(pending, (ACCOUNTS, _INSTRUCTOR)):  # a name and its account change together
+            corrected.update((ACCOUNTS, _INSTRUCTOR))
         conflicts = [] if self._list_overrides_booking(row) else [field for field in pending if field in corrected]
         conflict = Conflict.CORRECTED
         if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_former_accounts(row, booking):
@@ -540,7 +549,7 @@ class ListComparison:
         if not (bookings := sections.bookings_of(row)):
             return comparison
         first_day = sections.first_free_day(bookings, today)
-        if not is_over(row.origin.times, calendar, first_day):
+        if not is_over(stated_times(comparison.request.fit or ANY), calendar, first_day):
             return comparison._replace(first_day=first_day)
         if self._is_term_over:
             return self._report_conflict(row, Conflict.TERM_OVER, ())
@@ -635,6 +644,10 @@ def _booking_from_older_release(row: ListRow) -> TermBooking | None:
     return None
 
 
+def _names_other_instructor(row: ListRow, booking: TermBooking) -> bool:
+    return len({text for name, text in (*row.origin.details, *booking.origin.details) if name == "instructor"}) > 1
+
+
 def _keeps_former_accounts(row: ListRow, booking: TermBooking) -> bool:
     """Return whether an import gave a booking an instructor and accounts, and its row has no readable accounts."""
     had_both = bool(booking.origin.accounts) and "instructor" in dict(booking.outcome.fit.details)
@@ -645,14 +658,18 @@ def _with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
     """Return a row with the values that its list does not state, and on which the bookings that it replaces agree."""
     first, *others = (kept_values(row, booking) for booking in bookings)
     values = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
-    if not others and row.names == bookings[0].names and not row.request.has_stated_field("seats"):
-        values["seats"] = bookings[0].outcome.fit.seats
+    if not others and row.names == bookings[0].names:
+        listed, old, is_stated = row.request.fit or ANY, bookings[0].outcome.fit, row.request.has_stated_field
+        values["seats"] = listed.seats if is_stated("seats") else old.seats
+        values["wishes"] = listed.wishes if is_stated("wishes") else listed.wishes or old.wishes
+        details = {name: text for name, text in old.details if not is_stated(DETAILS + name)}
+        values["details"] = tuple(sorted((details | dict(listed.details)).items()))
     counts = [values.pop(name, None) for name in ("classrooms", "labs")]
     request = row.request._replace(fit=(row.request.fit or ANY)._replace(**values))
     if None not in counts:
         request = request._replace(classrooms=counts[0], labs=counts[1])
     new = Origin.of(request.fit or ANY)
-    origin = row.origin._replace(times=new.times, seats=new.seats, needs=new.needs)
+    origin = row.origin._replace(times=new.times, seats=new.seats, needs=new.needs, details=new.details)
     return ListRow(row.index, request, row.names, with_kept_meanings(origin, row, bookings[0]))
 
 

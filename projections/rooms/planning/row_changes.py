@@ -194,6 +194,9 @@ class RowMerger:
         adds_periods = bool(requirements.assignments) and (HOURS in fields or DATES in fields)
         return adds_periods or self.instructors.differ(requirements, booking.outcome.fit)
 
+    def _with_substitutes(self, row: ListRow, booking: TermBooking) -> Requirements:
+        return self.instructors.with_substitutes(row.request.fit or ANY, booking.outcome.fit, booking.origin)
+
     def _current_rooms(self, booking: TermBooking) -> tuple[str, ...]:
         return booking.rooms(self._term, self._effective_from)
 
@@ -262,7 +265,7 @@ class RowMerger:
         amendment = self._amendment_without_instructors(row, booking, fields, origin)
         if ACCOUNTS not in fields:
             return amendment
-        return self.instructors.add_to_amendment(amendment, row.request.fit or ANY, booking.outcome.fit)
+        return self.instructors.add_to_amendment(amendment, self._with_substitutes(row, booking), booking.outcome.fit)
 
     def _amendment_without_instructors(
         self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin
@@ -306,7 +309,7 @@ class RowMerger:
             term_start=requirements.term_start or current.term_start,
         )
         if ACCOUNTS in fields:
-            return self.instructors.copy_from_row(requirements, merged)
+            return self.instructors.copy_from_row(self._with_substitutes(row, booking), merged)
         return self.instructors.inherit(merged, [current])
 
     def describe(
@@ -333,6 +336,8 @@ class RowMerger:
         if ROOM in fields:
             yield FieldChange(ROOM, self._current_rooms(booking), (row.origin.room,), ROOM in conflicts)
         if ACCOUNTS in fields and (current.assignments or requirements.assignments):
+            if row.origin.accounts != booking.origin.accounts:  # otherwise the substitute is the difference to show
+                requirements = self._with_substitutes(row, booking)
             yield FieldChange(ACCOUNTS, current, self.instructors.resolve(requirements), ACCOUNTS in conflicts)
         elif ACCOUNTS in fields:
             yield FieldChange(ACCOUNTS, current.accounts, requirements.accounts, ACCOUNTS in conflicts)

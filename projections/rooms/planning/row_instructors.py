@@ -11,11 +11,14 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.instructors import (
     carry_instructors,
     combined_times,
+    instructor_times,
     reassigned_meetings,
     taught_meetings,
     with_instructors,
 )
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.meeting_times import ALL_WEEKS
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
@@ -31,6 +34,31 @@ class RowInstructors:
         """Return the accounts that still have a meeting."""
         meetings = self._remaining_meetings(booking)
         return tuple(account for account in booking.instructors if taught_meetings(booking, account) & meetings)
+
+    def substitutes(self, booking: Requirements, origin: Origin) -> set[str]:
+        """Return the accounts that were given some coming dates by hand, or none if others were changed too."""
+        weeks = dict.fromkeys(booking.instructors, 0)
+        for account, _, assigned_weeks in booking.assignments:
+            weeks[account] |= assigned_weeks or ALL_WEEKS
+        # An assignment without a last day includes the last possible week.
+        temporary = [account for account in booking.accounts if 0 < weeks[account] <= ALL_WEEKS >> 1]
+        temporary.sort(key=lambda account: weeks[account].bit_count())
+        # A list can limit an instructor to some weeks too, and the origin has only a digest of the list's accounts.
+        for count in range(1, len(temporary) + 1):
+            if origin.has_accounts(tuple(account for account in booking.accounts if account not in temporary[:count])):
+                return set(temporary[:count]).intersection(self.remaining(booking))
+        return set()
+
+    def with_substitutes(self, row: Requirements, booking: Requirements, origin: Origin) -> Requirements:
+        """Return a row in which a booking's substitutes keep their meetings."""
+        if not (substitutes := self.substitutes(booking, origin)):
+            return row
+        old_times = instructor_times(carry_instructors(booking, self.resolve(row), self._calendar))
+        kept = {account: old_times.pop(account, NEVER) for account in substitutes}
+        taught_alone = union(kept.values()) - union(old_times.values())
+        times = {account: own_times - taught_alone for account, own_times in instructor_times(row).items()}
+        times |= {account: own_times | times.get(account, NEVER) for account, own_times in kept.items()}
+        return with_instructors(row, times, times)
 
     def differ(self, row: Requirements, booking: Requirements) -> bool:
         """Return whether a row gives one of a booking's remaining meetings other instructors."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import product
 from typing import Final, TypeAlias
 
@@ -183,6 +183,18 @@ class RowPairing:
             booking for booking in self._bookings if self.is_from_this_list(booking) and not booking.has_origin
         )
         self._pair_by_unique_key([booking for booking in older_imports if booking.is_active], key)
+
+    def find_returning_rows(self, withdrawn: Iterable[TermBooking]) -> dict[int, list[TermBooking]]:
+        """Return, by the index of an unpaired row, the request that was withdrawn when the row last left the list."""
+        own = sorted(filter(self.is_from_this_list, withdrawn), key=lambda booking: booking.outcome.seq)
+        latest = list({(section_key(each), each.origin.times): each for each in own if each.outcome.fit.hours}.values())
+        rows = [replace(row) for row in self._unpaired_rows()]
+        tests = self._is_unchanged, self._booking_matches_row, self._may_change
+        pairing = RowPairing(rows, latest, self._list_name, *tests)
+        pairing.paired.update(self.paired)
+        pairing.run()
+        pairing._pair_despite_unstated_fields(latest)
+        return {row.index: [row.booking] for row in rows if row.booking}
 
     def is_from_this_list(self, booking: TermBooking) -> bool:
         """Return whether this list made a booking, and may therefore change it."""

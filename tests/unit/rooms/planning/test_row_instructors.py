@@ -17,6 +17,7 @@ from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
 
 ANA, BO, CY = "ana@example.edu", "bo@example.edu", "cy@example.edu"
 HEADER, TODAY = "Course,Section,Students,Hours,accounts\n", "2026-09-21"
+DI, NAMED = "di@example.edu", "Course,Hours,Classrooms,Instructor,accounts\n"
 SHARED = f"Physics,1,20,Mo 8-10,{ANA}\nPhysics,1,20,Th 8-10,{BO}\n"
 
 
@@ -118,17 +119,63 @@ def test_instructors_follow_new_hours_that_begin_within_a_week(needs_new_request
     assert weeks(registrar, BO) == {"Thu": span(1, 3), "Fri": span(4, 15)}
 
 
-@pytest.mark.parametrize(("day", "is_conflict"), [("2026-09-14", False), ("2026-10-05", True)])
-def test_only_a_coming_substitute_conflicts_with_a_handover_by_list(day, is_conflict):
+def assign_by_hand(registrar, *instructors, **scope):
+    amendment = Amendment(1, registrar.report.rows[0].transaction_id, accounts=instructors, assignments=())
+    registrar.correct("ill", amendments=(amendment,), **scope)
+
+
+def names(registrar):
+    return {dict(section.fit.details).get("instructor") for section in registrar.sections()}
+
+
+@pytest.mark.parametrize(("day", "week"), [("2026-09-14", 3), ("2026-10-05", 6)])
+def test_substitute_survives_the_handover_of_another_weekday(day, week):
     registrar = open_registrar()
     registrar.send(SHARED, HEADER)
-    amendment = Amendment(1, registrar.report.rows[0].transaction_id, accounts=(CY,), assignments=())
-    registrar.correct("ill", amendments=(amendment,), first=day, last=day)
-    send_in_week_four(registrar, SHARED)
-    assert len(weeks(registrar, CY)["Mon"]) == 1
-    preview = send_in_week_four(registrar, SHARED.replace(BO, "di@example.edu"), replaces=None)
-    assert (preview.rows[0].conflict is not None) == is_conflict
-    assert weeks(registrar, BO) == {"Thu": span(1, 15 if is_conflict else 3)}
+    assign_by_hand(registrar, CY, first=day, last=day)
+    for rows in (SHARED, SHARED.replace(BO, DI)):
+        assert send_in_week_four(registrar, rows, replaces=None).rows[0].conflict is None
+        assert weeks(registrar, CY) == {"Mon": [week]}
+    assert weeks(registrar, BO) == {"Thu": span(1, 3)}
+
+
+@pytest.mark.parametrize("replaces", [None, True])
+@pytest.mark.parametrize("is_alone", [True, False])
+@pytest.mark.parametrize(("weekday", "rooms"), [("Mon", 1), ("Wed", 1), ("Mon", 2), ("Wed", 2)])
+def test_substitute_survives_successive_handovers(weekday, rooms, is_alone, replaces):
+    registrar = open_registrar()
+    registrar.send(f"Physics,Mo 8-10,1,Ana,{ANA}\n", NAMED)
+    assign_by_hand(registrar, *([CY] if is_alone else [ANA, CY]), first="2026-10-05", last="2026-10-05")
+    for name, account in (("Bo", BO), ("Di", DI), ("Di", DI)):
+        send_in_week_four(registrar, f"Physics,{weekday} 8-10,{rooms},{name},{account}\n", NAMED, replaces=replaces)
+        assert weeks(registrar, account) == {weekday: [4, 5, *span(7 if is_alone else 6, 15)]}
+        assert (weeks(registrar, CY), names(registrar)) == ({weekday: [6]}, {name})
+    assert registrar.kinds() == ["unchanged"]
+    assert check_rooms(registrar.driver.batches) == []
+
+
+@pytest.mark.parametrize("correction", ["successor", "colleague", "name", "substitute"])
+def test_conflict_keeps_both_the_name_and_the_account(correction):
+    registrar = open_registrar()
+    registrar.send(f"Physics,Mo 8-10,1,Ana,{ANA}\n", NAMED)
+    if correction == "name":
+        registrar.amend(0, details=(("instructor", "Dr Ana"),))
+    elif correction == "substitute":
+        assign_by_hand(registrar, CY, first="2026-10-05", last="2026-10-05")
+    else:
+        assign_by_hand(registrar, *([CY] if correction == "successor" else [ANA, CY]), first="2026-10-05")
+    before, account = names(registrar), "unreadable" if correction == "substitute" else BO
+    send_in_week_four(registrar, f"Physics,Mo 8-10,1,Bo,{account}\n", NAMED, replaces=None)
+    assert (registrar.kinds(), names(registrar), weeks(registrar, BO)) == (["conflicting"], before, {})
+
+
+@pytest.mark.parametrize(("title", "name", "kept"), [("Remarks", "Ana", (ANA,)), ("Instructor", "Bo", ())])
+def test_returning_row_keeps_its_instructor_unless_it_names_another(title, name, kept):
+    registrar = open_registrar()
+    registrar.send(f"Physics,Mo 8-10,1,Ana,{ANA}\n", NAMED)
+    registrar.send("Art,Tu 8-10,1,,\n", NAMED, releases_missing=True)
+    registrar.send("Physics,Mo 8-10,Bo\n", f"Course,Hours,{title}\n", releases_missing=True)
+    assert (names(registrar), accounts(registrar)) == ({name}, [kept])
 
 
 @pytest.mark.parametrize(
