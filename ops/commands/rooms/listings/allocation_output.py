@@ -97,6 +97,7 @@ def print_allocations(
         _date_and_detail_fields(history, allocation, output, today, is_room_history)
         | non_empty_fields(person=allocation.person, ended_by_person=allocation.ended_by_person)
         | {"display_name": allocation.display_name}
+        | ({} if output == JSON else {"enrollment": (allocation.requirements or ANY).seats or None})
         for allocation in allocations
     ]
     if output == TABLE:
@@ -112,7 +113,7 @@ def print_allocations(
     else:
         has_changes = history.has_revisions or (skipped is not None and skipped.has_skipped_changes)
         fields = [name for name in FIELDS if has_changes or name not in CORRECTION_FIELDS]
-        _print_with_extra_fields(map(_allocation_fields, allocations), extra_fields, fields, output)
+        _print_with_extra_fields(map(_allocation_fields, allocations), extra_fields, fields, output, "enrollment")
     if not allocations:
         print_notes_on_closed_terms(
             history, allocation_filter._replace(include_ended=True).select_allocations(history, today)
@@ -180,11 +181,11 @@ def format_time_cell(ts_us: int | None) -> str | None:
 
 
 def _print_with_extra_fields(
-    records: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]], columns: Sequence[str], output: str
+    records: Iterable[dict[str, Any]], extras: Sequence[dict[str, Any]], columns: Sequence[str], output: str, *last: str
 ) -> None:
-    detail_columns = () if output == JSON else expand_detail_columns(extra_fields)
-    columns = [*columns, *non_empty_columns(extra_fields, APPENDED_FIELDS), *detail_columns, "display_name"]
-    print_records(map(or_, records, extra_fields), columns, output)
+    detail_columns = () if output == JSON else expand_detail_columns(extras)
+    columns = [*columns, *non_empty_columns(extras, APPENDED_FIELDS), *detail_columns, "display_name", *last]
+    print_records(map(or_, records, extras), columns, output)
 
 
 def _print_table(

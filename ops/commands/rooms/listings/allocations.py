@@ -57,7 +57,7 @@ def allocations(
 
     JSON, CSV and XLSX list every room, the faculty and program
     ids, and the event that the receipt names (epoch, seq, hash). Their times are µs since the Unix epoch, except in
-    XLSX, where they are dates in the time zone named in the column title.
+    XLSX, where they are dates in the time zone named in the column title. CSV and XLSX end with the enrollment.
 
     \b
     Some columns and JSON fields appear only if they have a value:
