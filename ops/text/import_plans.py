@@ -39,7 +39,7 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
 
 
 def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:
-    """Return a warning if a list matches almost none of the sections that were imported earlier, or else "".
+    """Return a warning if a list matches almost none of its earlier sections or releases many, or else "".
 
     Changed rows are no match, because another term's list has many of the same courses at other times.
     """
@@ -49,9 +49,11 @@ def unrelated_list_warning(preview: ListPreview, term: str, translate: Translati
     total = paired + missing
     matches_little = missing >= max(_MISSING_MIN, total / 4) and unchanged <= total / 10
     is_excerpt = paired == len(preview.rows) and not preview.withdrawn_bookings  # such as a few corrected rows
-    if not matches_little or is_excerpt:
-        return ""
-    return translate("imports.unrelated_list", count=unchanged, total=total, term=term, missing=missing)
+    if matches_little and not is_excerpt:
+        return translate("imports.unrelated_list", count=unchanged, total=total, term=term, missing=missing)
+    if preview.withdrawn_bookings and missing >= _MISSING_MIN and missing > total / 4:
+        return translate("imports.incomplete_list", total=total, term=term, missing=missing)
+    return ""
 
 
 def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
