@@ -3,9 +3,11 @@
 import operator
 import os
 import sys
+from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from functools import partial
+from pathlib import Path
 from typing import Any, Self, cast
 from uuid import uuid4
 
@@ -172,18 +174,31 @@ class Client(Log):
     def import_sections(
         self,
         term: str,
-        rows: Iterable[Mapping[str, object]],
+        rows: Iterable[Mapping[str, object]] | str | os.PathLike[str],
         *,
         plan: bool = False,
         release_missing: bool = False,
         keep: bool = False,
         whole_term: bool = False,
         list_name: str | None = None,
+        faculty: int | None = None,
+        sheets: Sequence[str] = (),
+        keep_rooms: bool = False,
+        cross_listed: bool = False,
     ) -> ImportResult:
-        """Import a term's whole list of sections or, with `plan`, only preview the result of each row."""
+        """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results."""
+        arguments = dict(locals())
+        for name, default in (("faculty", None), ("sheets", ()), ("keep_rooms", False), ("cross_listed", False)):
+            if arguments[name] == default:  # older clusters refuse these arguments
+                del arguments[name]
+        if isinstance(rows, str | os.PathLike):
+            try:
+                arguments["file"] = b64encode(Path(arguments.pop("rows")).read_bytes()).decode()
+            except (OSError, ValueError) as error:
+                raise InvalidArgument(f"rows: could not read the file: {error}") from None
         if plan:
-            return cast(ImportResult, self._call("import_sections", locals()))
-        return cast(ImportResult, self._call_with_ids("import_sections", locals(), {}))
+            return cast(ImportResult, self._call("import_sections", arguments))
+        return cast(ImportResult, self._call_with_ids("import_sections", arguments, {}))
 
     def _request(self, function: str, arguments: dict[str, Any]) -> Result:
         # Ids are drawn in this process, so that they are known even if the worker dies.

@@ -112,6 +112,8 @@ class SectionResult:
     notes: tuple[str, ...]
     change: str
     changes: tuple[ChangedValue, ...]
+    name: str = ""
+    line: int | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -137,6 +139,7 @@ class ImportResult:
     changes: Mapping[str, int] = field(hash=False)
     import_id: str | None
     warning: str | None
+    notes: tuple[str, ...] = field(default=(), repr=False)
 
 
 RESULT_TYPES: Final[Mapping[str, Any]] = {

@@ -1,12 +1,18 @@
 """A list that was imported with meanings is sent again every night, with other columns and by other means."""
 
+from functools import cache
+from urllib.parse import urlencode
+
 import pytest
 
 import aulario
+from tests.api.writing import Writer, open_term
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import aulario as run_aulario
+from tests.unit.imports.files import workbook
 
 ROOMS = "Room,Type,Seats\nA-1,classroom,30\nA-2,classroom,40\nA-3,classroom,60\nL-1,lab,40\n"
+FRONT_ENDS = ("api", "directory", "url")
 TITLES = "CRN Course Sec Size Hours Kind Live Rhythm Teacher Mail"
 ROWS = [
     "9101|Algebra|01|25|Mo 8-10|Theory|Y|Every|Ana|ana@example.edu",
@@ -28,10 +34,28 @@ class StudentSystem:
         self.writer, self.file, self.preview = writer, file, ""
         self.rows = [dict(zip(TITLES.split(), row.split("|"), strict=True)) for row in ROWS]
 
-    def export(self, titles, *options):
-        """Import a file with these columns. Return the command's exit status and its messages."""
+    def write(self, titles):
         lines = [titles.split(), *([row.get(title, "North") for title in titles.split()] for row in self.rows)]
         self.file.write_text("".join(",".join(line) + "\n" for line in lines))
+
+    def send_file(self, front_end, token=None, **options):
+        """Return each section's change by its name, or the error message."""
+        api, term, token = self.writer.api, self.writer.term, token or self.writer.token
+        if front_end == "api":
+            query = urlencode({name.replace("sheets", "sheet"): value for name, value in options.items()}, doseq=True)
+            path, headers = f"/terms/{term}/sections?{query}", {"Content-Type": "application/octet-stream"}
+            reply = api.call("PUT", path, self.file.read_bytes(), token=token, headers=headers)
+            assert reply.status in (200, 403, 422), reply.content
+            return reply.json.get("detail") or {each["name"]: each["change"] for each in reply.json["sections"]}
+        with aulario.connect(api.url, token=token) if front_end == "url" else aulario.connect(api.directory) as client:
+            try:
+                return {each.name: each.change for each in client.import_sections(term, self.file, **options).sections}
+            except aulario.InvalidArgument as error:
+                return str(error)
+
+    def export(self, titles, *options):
+        """Import a file with these columns. Return the command's exit status and its messages."""
+        self.write(titles)
         place = "--faculty", 1, "--term", self.writer.term, "--dir", self.writer.api.directory
         process = run_aulario("import", self.file, *place, "--yes", "--release-missing", *options)
         self.preview = " ".join(process.stdout.split())
@@ -54,7 +78,7 @@ class StudentSystem:
 
     def bookings(self):
         """Return each booking's request, rooms, size, accounts and meetings, by its course and first weekday."""
-        with aulario.connect(self.writer.api.directory) as client:
+        with aulario.connect(self.writer.api.url, token=self.writer.token) as client:
             return {
                 (each.name, f"{each.meetings[0].start:%a}"): (
                     each.id, each.rooms, each.seats, each.accounts, [meeting.start for meeting in each.meetings]
@@ -162,3 +186,152 @@ def test_a_list_keeps_its_own_names_if_another_list_has_another_order(system, la
     send("extra", f"Number Subject {last_title}", "Tu", 900, 101, *([102] if role == "hours" else []))
     with aulario.connect(system.writer.api.directory) as client:
         assert [each.name for each in client.bookings(term=system.writer.term) if "900" in each.name] == ["900 BIO"]
+
+
+def run_ten_nights(system, front_end):
+    """Return the bookings after each night, without their ids, which depend on the term."""
+    assert system.export(TITLES, *ANSWERS)[0] == 0
+    algebra, botany, civics, drawing, *_ = system.rows
+    system.writer.api.run("change", system.bookings()["Algebra 01", "Mon"][0], "--seats", 28)
+    nights = [
+        (TITLES, algebra, {}),
+        (TITLES, botany, {"Live": "N"}),
+        (f"Campus {TITLES}", botany, {"Live": "Y"}),
+        (TITLES, civics, {"Live": "Y", "Kind": "Bench"}),
+        (TITLES, algebra, {"Size": "22"}),  # conflicts with the change by hand
+        (" ".join(reversed(TITLES.split())), drawing, {"Hours": "Th 14-16"}),
+        (TITLES.replace("Live", "Campus"), drawing, {"Size": "50"}),  # stops
+        (TITLES, civics, {"Live": "N"}),
+        (TITLES, botany, {"Teacher": "Tom", "Mail": "tom@example.edu"}),
+        (TITLES, botany, {"Kind": "Theory"}),
+    ]
+    results = []
+    for titles, row, changes in nights:
+        row.update(changes)
+        system.write(titles)
+        if front_end == "command":
+            reply = system.export(titles)
+        else:
+            reply = system.send_file(front_end, faculty=1, release_missing=True)
+        assert ("nothing was sent" in str(reply)) == ("Live" not in titles), reply
+        results.append({key: values[1:] for key, values in system.bookings().items()})
+    return results
+
+
+@pytest.fixture(scope="module")
+def ten_nights(api, tmp_path_factory):
+    (rooms := tmp_path_factory.mktemp("nights") / "rooms.csv").write_text(ROOMS)
+
+    @cache
+    def run(front_end):
+        open_term(api, term := f"nights-{front_end}")
+        try:
+            api.run("term", "open", term, "--rooms", rooms, "--yes")
+            return run_ten_nights(StudentSystem(Writer(api, term), rooms.with_name("export.csv")), front_end)
+        finally:
+            api.run("term", "close", term, "--yes")
+
+    return run
+
+
+@pytest.mark.parametrize("front_end", FRONT_ENDS)
+def test_ten_nights_give_the_same_bookings_as_the_command(ten_nights, front_end):
+    nights = ten_nights(front_end)
+    assert [night.get(("Civics 01", "Wed"), [()])[0] for night in nights] == [()] * 3 + [("L-1",)] * 4 + [()] * 3
+    assert {night["Algebra 01", "Mon"][1] for night in nights} == {28}
+    assert nights == ten_nights("command")
+
+
+@pytest.mark.parametrize("front_end", FRONT_ENDS)
+def test_workbook_is_read_with_its_options(system, front_end):
+    titles = ["Course", "Students", "Hours", "Room"]
+    sheets = ([titles, [name, 10, "Mo 8-10", "A-3"]] for name in ("Art", "Law", "Zoology"))
+    system.file.write_bytes(workbook(*sheets, names="A,L,Z"))
+    options = {"faculty": 2, "sheets": ["A", "L"], "keep_rooms": True, "cross_listed": True}
+    assert system.send_file(front_end, plan=True, **options) == {"Art / Law": "new"}
+    assert system.bookings() == {}
+    assert system.send_file(front_end, **options) == {"Art / Law": "new"}
+    assert [values[1:3] for values in system.bookings().values()] == [(("A-3",), 20)]
+
+
+@pytest.mark.parametrize("front_end", FRONT_ENDS)
+def test_unusable_file_changes_nothing(system, front_end):
+    seq = system.writer.last_seq()
+    for content in (b"", b"PK\x03\x04 cut short", b"Course,Hours\n", b"Program,Classrooms\nArt,1\nLaw,many\n"):
+        system.file.write_bytes(content)
+        assert system.send_file(front_end, faculty=1).startswith("file: ")
+    system.file.write_text("Course,Hours\nArt,Mo 8-10\n")
+    assert "there is no faculty 99" in system.send_file(front_end, faculty=99)
+    assert "faculty" in system.send_file(front_end)
+    assert system.writer.last_seq() == seq
+
+
+def test_file_needs_the_roles_of_its_faculties(system, api):
+    token = api.token("program:1/*")
+    system.file.write_text("Course,Students,Hours\nArt,10,Mo 8-10\n")
+    assert "program:2/*" in system.send_file("api", token, faculty=2, plan=True)
+    assert system.send_file("api", token, faculty=1) == {"Art": "new"}
+    system.file.write_text("Course,Students,Hours\nArt,12,Mo 8-10\n")
+    assert "line 2 has changed" in system.send_file("api", token, faculty=1)
+
+
+def test_result_of_a_file_has_lines_and_notes(system, api):
+    with aulario.connect(api.directory) as client:
+        with pytest.raises(aulario.InvalidArgument, match="could not read the file"):
+            client.import_sections(system.writer.term, system.file)
+        system.file.write_text("CRN,Course,Hours\n9001,Art,Mo 8-10\n9002,Law,Mo 8-99\n9003,Music,TBA\n")
+        result = client.import_sections(system.writer.term, str(system.file), faculty=1)
+    assert [(each.id, each.line, each.change) for each in result.sections] == [("9001", 2, "new"), (None, 3, "unclear")]
+    assert any(note.startswith("line 4") for note in result.notes)
+
+
+def test_rows_take_any_content_type_but_no_options_of_files(system, api, writer):
+    assert writer.send_list(system.sections(), "?keep_rooms=true", status=422)["field"] == "keep_rooms"
+    path, headers = f"/terms/{writer.term}/sections", {"Content-Type": "application/octet-stream"}
+    assert api.call("PUT", path, {"sections": system.sections()}, token=writer.token, headers=headers).status == 200
+    assert (
+        "text/csv" in api.get("/openapi.json")["paths"]["/api/terms/{term}/sections"]["put"]["requestBody"]["content"]
+    )
+
+
+@pytest.mark.parametrize("omitted", [(), ("id", "seats")])
+def test_returning_section_keeps_the_values_that_its_row_does_not_state(system, omitted):
+    assert system.export(TITLES, *ANSWERS)[0] == 0
+    rows, expected = system.rows, {key: values[1:] for key, values in system.bookings().items()}
+    for count in (1, 5):  # the second list has the lecture of Ecology without its lab
+        system.rows = rows[:count]
+        system.put(*omitted)
+        assert ("Ecology 01", "Fri") not in system.bookings()
+        system.rows = rows
+        system.put(*omitted)
+        assert {key: values[1:] for key, values in system.bookings().items()} == expected
+    for change in ({"Live": "N"}, {"Live": "Y", "Hours": "We 14-16"}):
+        rows[1].update(change)
+        system.put(*omitted)
+    assert system.bookings()["Botany 01", "Wed"][1] == ("L-1",)
+
+
+@pytest.mark.parametrize(("total", "most_without_warning"), [(20, 9), (40, 10)])
+def test_list_that_releases_many_sections_has_a_warning(writer, total, most_without_warning):
+    hours = [f"{day} {hour}:00-{hour}:50" for day in ("Mo", "Tu", "We", "Th") for hour in range(8, 18)]
+    rows = [{"faculty": 1, "program": f"Course {n}", "hours": hours[n]} for n in range(total)]
+    writer.send_list(rows)
+    rows, query = rows[most_without_warning:], "?plan=true&release_missing=true"
+    assert writer.send_list(rows, query)["warning"] is None
+    assert f"releases {most_without_warning + 1} of the {total}" in writer.send_list(rows[1:], query)["warning"]
+    assert writer.send_list(rows[1:], "?plan=true")["warning"] is None
+
+
+def test_exported_allocations_keep_their_enrollment_in_another_term(api, writer, tmp_path):
+    writer.send_list(
+        [
+            {"faculty": 1, "program": "Art", "seats": 35, "hours": "Mo 8-10"},
+            {"faculty": 1, "program": "Law", "hours": "Tu 8-10"},
+        ]
+    )
+    (file := tmp_path / "allocations.csv").write_text(api.run("allocations", "--term", writer.term, "-o", "csv"))
+    assert [line.rpartition(",")[2] for line in file.read_text().splitlines()] == ["enrollment", "35", ""]
+    (rooms := tmp_path / "rooms.csv").write_text("Room,Seats\nSmall,20\nLarge,40\n")
+    api.run("term", "open", other := f"{writer.term}-next", "--rooms", rooms, "--yes")
+    api.run("import", file, "--term", other, "--yes")
+    assert [row["classrooms"] for row in api.rows("allocations", "--term", other)] == [["Large"], ["Small"]]

@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import msgspec
 
 from nodes.config.cluster import ClusterConfig
+from ops.lists.files.tables import FILE_MB_MAX
 from ops.lists.files.workbook import ROWS_MAX
 from ops.services.errors import NotFound
 from ops.services.imports.section_import import SectionsToImport
@@ -17,22 +18,22 @@ from projections.rooms.history.store import RequestHistory
 
 class ImportCall(msgspec.Struct):
     term: str
-    rows: Annotated[list[Section], msgspec.Meta(min_length=1, max_length=ROWS_MAX)]
+    rows: Annotated[list[Section], msgspec.Meta(min_length=1, max_length=ROWS_MAX)] = []
     plan: bool = False
     release_missing: bool = False
     keep: bool = False
     whole_term: bool = False
     list_name: str | None = None
+    file: Annotated[bytes, msgspec.Meta(max_length=FILE_MB_MAX * 1_000_000)] = b""
+    faculty: int | None = None
+    sheets: tuple[str, ...] = ()
+    keep_rooms: bool = False
+    cross_listed: bool = False
 
     def to_sections(self) -> SectionsToImport:
-        return SectionsToImport(
-            self.term,
-            self.rows,
-            keeps_existing=self.keep,
-            whole_term=self.whole_term,
-            releases_missing=self.release_missing,
-            list_name=self.list_name or "",
-        )
+        fields = {name: getattr(self, name) for name in self.__struct_fields__ if name in SectionsToImport._fields}
+        fields.update(list_name=self.list_name or "", file=None if self.rows else self.file)
+        return SectionsToImport(**fields, keeps_existing=self.keep, releases_missing=self.release_missing)
 
 
 def check_term(config: ClusterConfig, term: str, history: RequestHistory) -> None:

@@ -31,6 +31,7 @@ from ops.services.imports.preview_mismatches import (
 )
 from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
 from ops.services.plans import Actor
+from ops.text.formatting import format_count
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
@@ -196,6 +197,23 @@ class ListImport:
             return None
         faculty_ids = requestable_faculties(self.config, self.actor)
         return frozenset(faculty_id for faculty_id in faculty_ids if may_change_faculty(self.actor, faculty_id))
+
+
+def with_list_choices(parsed_file: RequestImport, *, cross_listed: bool, keep_rooms: bool) -> RequestImport:
+    """Combine all cross-listed sections and keep the named rooms, if requested."""
+    if cross_listed:
+        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable_listings)
+    return parsed_file.with_named_rooms() if keep_rooms else parsed_file
+
+
+def find_file_error(parsed_file: RequestImport, *, is_unattended: bool) -> str | None:
+    """Return an error message if a file has problems or no requests, or needs a person's decision."""
+    if is_unattended and parsed_file.unusable_answers:
+        remedy = "Correct the file, or run aulario import with another --value or --column, or without --yes"
+        return f"{parsed_file.unusable_answers[0]}; nothing was sent. {remedy}"
+    if parsed_file.problems:
+        return f"{format_count(len(parsed_file.problems), 'problem')}; nothing was sent"
+    return None if parsed_file.requests else "no row could be interpreted; nothing was sent"
 
 
 def _find_mismatch_causes(mismatches: Sequence[PreviewMismatch], history: RequestHistory) -> list[MismatchCause]:

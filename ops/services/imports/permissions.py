@@ -30,7 +30,7 @@ def may_change_bookings(actor: Actor, preview: ListPreview) -> bool:
     return all(may_change_faculty(actor, faculty_id) for faculty_id in preview.changed_faculties)
 
 
-def require_permission(actor: Actor, preview: ListPreview) -> None:
+def require_permission(actor: Actor, preview: ListPreview, *, is_file: bool = True) -> None:
     """Raise Forbidden unless the actor may send all that a preview shows."""
     for faculty_id in {row.wish.faculty_id for row in preview.rows_to_send}:
         actor.require_role(principals.program(faculty_id))
@@ -39,5 +39,6 @@ def require_permission(actor: Actor, preview: ListPreview) -> None:
     if not may_change_bookings(actor, preview):
         action = "releasing missing sections"
         if preview.changed_rows:
-            action = f"sections[{preview.changed_rows[0].wish.line - 1}] has changed, and amending its request"
+            line = preview.changed_rows[0].wish.line
+            action = (f"line {line}" if is_file else f"sections[{line - 1}]") + " has changed, and amending its request"
         raise Forbidden(f"{action} needs an operator or the faculty, and {actor.name} acts for neither")

@@ -1,4 +1,4 @@
-"""Import a section list without asking anyone, like `aulario import --again --yes`."""
+"""Import a file or a list of rows without asking anyone, like `aulario import --yes`."""
 
 from __future__ import annotations
 
@@ -13,16 +13,19 @@ from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.messages import FAILED, Receipt
 from ops.errors import UNREACHABLE
 from ops.lists.faculty_lookup import FacultyResolver
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.requests import RequestImport
 from ops.services.bookings.submit import FOR_WHOLE_WEEK
+from ops.services.client_calls.arguments import invalid_argument, require_faculty
 from ops.services.errors import Forbidden
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.errors import ImportInterrupted, ImportRefused
 from ops.services.imports.import_results import ImportReport
-from ops.services.imports.list_import import ListImport
-from ops.services.imports.list_reader import ListReader
+from ops.services.imports.list_import import ListImport, find_file_error, with_list_choices
+from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import requestable_faculties, require_permission
-from ops.services.imports.section_list_parser import Section, cell_text, parse_section_list
+from ops.services.imports.section_list_parser import ParsedList, Section, cell_text, parse_section_list
 from ops.services.imports.section_results import ImportResult, build_import_result
 from ops.services.imports.term_for_import import stored_receipts
 from ops.services.plans import Actor
@@ -34,7 +37,7 @@ from projections.rooms.planning.preview import ImportOptions, ListPreview
 
 
 class SectionsToImport(NamedTuple):
-    """A section list and its options. With `keeps_existing`, changed rows are added as further requests."""
+    """A list, as `rows` or a `file`. With `keeps_existing`, changed rows are added as further requests."""
 
     term: str
     rows: Sequence[Section]
@@ -42,12 +45,22 @@ class SectionsToImport(NamedTuple):
     whole_term: bool = False
     releases_missing: bool = False
     list_name: str = ""
+    file: bytes | None = None
+    faculty: int | None = None
+    sheets: Sequence[str] = ()
+    keep_rooms: bool = False
+    cross_listed: bool = False
 
 
 def check_sections(
     history: RequestHistory, config: ClusterConfig, actor: Actor, sections: SectionsToImport
 ) -> set[int]:
-    """Return the faculties that a list names. Raises Forbidden, or ImportRefused if its term is closed."""
+    """Return the faculties that a list may name. Raises Forbidden, InvalidInput or ImportRefused."""
+    for option in ("faculty", "sheets", "keep_rooms", "cross_listed"):
+        if sections.file is None and getattr(sections, option):
+            raise invalid_argument(option, "applies only to a file; omit it, or send a file instead of rows")
+    if sections.faculty is not None:
+        require_faculty(config, sections.faculty)
     if not requestable_faculties(config, actor):
         raise Forbidden(f"{actor.name} does not act for the programs of any faculty (program:F/*)")
     resolver, term = FacultyResolver(config.faculty_names()), sections.term
@@ -57,7 +70,7 @@ def check_sections(
         actor.require_role(principals.program(faculty_id))
     if term in history.terms and history.terms[term].closed_seq is not None:
         raise ImportRefused(f"the term {term} is closed", TERM_CLOSED, "term")
-    return faculty_ids
+    return faculty_ids if sections.file is None else set(requestable_faculties(config, actor))
 
 
 def import_sections(
@@ -70,34 +83,37 @@ def import_sections(
 ) -> ImportResult:
     """Return every row's final result or, without a `sender`, its previewed one. Call `check_sections` first.
 
-    `get_actor` is called again after each plan, because roles may be revoked in the meantime. Raises Forbidden or
-    ImportRefused; after another OperationError, the same call continues the import.
+    `get_actor` is called again after each plan, because roles may be revoked in the meantime. Raises Forbidden,
+    InvalidInput or ImportRefused; after another OperationError, the same call continues the import.
     """
     reader = log.query(partial(ListReader.for_term, config=config, term=sections.term))
-    parsed_list = parse_section_list(sections.rows, sections.term, config.faculty_names(), reader.details)
+    is_file = sections.file is not None
+    if is_file:
+        parsed_list = ParsedList(_read_file(reader, config, get_actor(), sections), {}, {})
+    else:
+        parsed_list = parse_section_list(sections.rows, sections.term, config.faculty_names(), reader.details)
+    # A file has the command's defaults. Rows also retry denials, and override changes that were made by hand.
     options = ImportOptions(
-        again=True,
-        replaces=not sections.keeps_existing,
+        again=not is_file,
+        replaces=None if is_file and not sections.keeps_existing else not sections.keeps_existing,
         list_name=sections.list_name,
         releases_missing=sections.releases_missing,
     )
+
+    def check_permission(preview: ListPreview) -> None:
+        require_permission(get_actor(), preview, is_file=is_file)
+
+    term, parsed_file = sections.term, parsed_list.parsed_file
     job = _UnattendedImport(
-        log,
-        config,
-        get_actor(),
-        sections.term,
-        parsed_list.parsed_file,
-        options,
-        sections.whole_term,
-        get_actor=get_actor,
+        log, config, get_actor(), term, parsed_file, options, sections.whole_term, check_permission=check_permission
     )
     preview, receipts = job.plan(), {}
     job.actor, submission = get_actor(), None
     if sender is not None:
-        require_permission(job.actor, preview)
+        check_permission(preview)
     if (limit := job.exceeded_limit) is not None:
         detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
-        raise ImportRefused(detail, LIMIT_REACHED, f"sections[{limit.line - 1}]")
+        raise ImportRefused(detail, LIMIT_REACHED, "file" if is_file else f"sections[{limit.line - 1}]")
     if sender is not None:
         on_send(len(job.requests))
         submission = job.prepare_submission(sender)
@@ -110,13 +126,33 @@ def import_sections(
     return build_import_result(sections.rows, parsed_list, report, preview, receipts, import_id, warning)
 
 
+def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections: SectionsToImport) -> RequestImport:
+    """Read a file with the kept answers. Raises Forbidden, or InvalidInput where `aulario import --yes` stops."""
+    try:
+        options = ReadOptions(sections.faculty, sheets=sections.sheets)
+        parsed_file = reader.read(sections.file or b"", config.faculty_names(), options)
+        parsed_file = with_list_choices(parsed_file, cross_listed=sections.cross_listed, keep_rooms=sections.keep_rooms)
+    except InvalidImportFile as cause:
+        remedy = "give a faculty" if cause.diagnostic.code == "no_faculty" else "check the file with aulario import"
+        raise invalid_argument("file", f"{cause}; {remedy}") from None
+    faculty_ids = {row.faculty_id for row in parsed_file.skipped_rows if row.faculty_id is not None}
+    for request in parsed_file.requests:
+        faculty_ids.update((request.faculty_id, *dict(request.members)))
+    for faculty_id in sorted(faculty_ids):
+        actor.require_role(principals.program(faculty_id))
+    if error := find_file_error(parsed_file, is_unattended=True):
+        causes = () if parsed_file.unusable_answers else (*parsed_file.problems, *parsed_file.row_errors)
+        raise invalid_argument("file", f"{error} ({causes[0]})" if causes else error)
+    return parsed_file
+
+
 @dataclass(kw_only=True)
 class _UnattendedImport(ListImport):
-    get_actor: Callable[[], Actor]
+    check_permission: Callable[[ListPreview], None]
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         if (preview := super().replan(options, earlier)) is not None:
-            require_permission(self.get_actor(), preview)
+            self.check_permission(preview)
         return preview
 
 

@@ -59,6 +59,8 @@ class SectionResult(msgspec.Struct):
     change: Annotated[RowKind, Meta(description="What the import does with the row.")] = RowKind.UNCLEAR
     changes: list[ChangedValue] = []
     meetings: Annotated[list[str], Meta(description="In words, the meetings that are removed, added or moved.")] = []
+    name: Annotated[str, Meta(description="The course and section.")] = ""
+    line: Annotated[int | None, Meta(description="In a file, the section's first line.")] = None
 
 
 class MissingSection(msgspec.Struct):
@@ -79,7 +81,8 @@ class ImportResult(msgspec.Struct):
     sections: list[SectionResult]
     changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
     import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
-    warning: Annotated[str | None, Meta(description="Set if the list matches almost nothing in a filled term.")] = None
+    warning: Annotated[str | None, Meta(description="Set if the list seems cut short, or for another term.")] = None
+    notes: Annotated[list[str], Meta(description="How a file was read, including warnings and skipped rows.")] = []
 
 
 def build_import_result(
@@ -91,20 +94,26 @@ def build_import_result(
     import_id: str | None = None,
     warning: str | None = None,
 ) -> ImportResult:
-    """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
+    """Return an entry for each row, or each section of a file. `receipts` are those of the unsent requests."""
     unclear = {result.line - 1: result for result in report.unreadable_rows}
     describe = cache(_dates_in_words)
-    entries = []
-    for index, row in enumerate(rows):
+    parsed_file, entries = parsed_list.parsed_file, []
+    row_ids, results, notes = [row.id for row in rows], [], []
+    for index in range(len(rows)):
         request = parsed_list.request_index_by_row.get(index)
-        result = unclear[index] if request is None else report.rows[request]
+        results.append(unclear[index] if request is None else report.rows[request])
+    if not rows:  # a file
+        results = [*report.rows, *report.unreadable_rows]
+        row_ids = [*(each.row_id or None for each in parsed_file.requests), *(None for _ in report.unreadable_rows)]
+        notes = list(map(str, (*parsed_file.notes, *parsed_file.answer_notes)))
+    for index, result in enumerate(results):
         receipt = result.result.receipt if isinstance(result.result, Res) else None
         receipt = receipt or receipts.get(result.transaction_id or "")
         calendar = week_numbering_calendar((result.request and result.request.fit) or ANY, report.calendar)
         dates = describe(result.times, calendar) if result.times and calendar else None
         entries.append(
             SectionResult(
-                row.id,
+                row_ids[index],
                 cast(_Status, result.status),
                 result.transaction_id,
                 list(result.rooms),
@@ -115,6 +124,8 @@ def build_import_result(
                 result.kind,
                 [ChangedValue(**change.to_json_fields()) for change in result.changes],
                 list(result.meetings),
+                result.name,
+                None if rows else result.line,
             )
         )
     missing = [
@@ -126,7 +137,7 @@ def build_import_result(
     changes[RowKind.MISSING] = len(missing)
     missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
-    return ImportResult(counts, missing, entries, changes, import_id, warning)
+    return ImportResult(counts, missing, entries, changes, import_id, warning, notes)
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:

@@ -82,9 +82,8 @@ class Dispatcher:
         )
         if (parameters := parse(method, path, query)) is not None:
             arguments["parameters"] = parameters
-        if (
-            body := parse_body(endpoint, await _read_body(request, is_authenticated=not endpoint.is_public))
-        ) is not None:
+        content = await _read_body(request, is_authenticated=not endpoint.is_public)
+        if (body := parse_body(endpoint, content, request.headers.get("content-type", ""))) is not None:
             arguments["body"] = body
             arguments["call"] = arguments["call"].without_revoked_principals()  # the body may have taken long to arrive
         if not endpoint.is_public:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from typing import Annotated, Any, get_args, get_type_hints
+from typing import Annotated, Any, Final, get_args, get_type_hints
 
 import msgspec
 from msgspec import Meta
@@ -11,8 +11,10 @@ from starlette.responses import Response
 
 from es.name_validation import TEXT_CHARS_MAX
 from ops.services.json_types import Input
+from ops.web.views.downloads import XLSX_MEDIA_TYPE
 
 Name = Annotated[str, Meta(min_length=1, max_length=TEXT_CHARS_MAX)]
+FILE_MEDIA_TYPES: Final = ("text/csv", XLSX_MEDIA_TYPE, "application/octet-stream")
 
 
 class Endpoint:
@@ -23,7 +25,7 @@ class Endpoint:
 
     `errors` lists the statuses that the handler raises, other than those that any operation can have. `media_types`
     lists what it can return other than JSON. A requester's token is refused unless `allows_requesters` is set,
-    and a visitor's unless `allows_visitors` is.
+    and a visitor's unless `allows_visitors` is. A body of the type `B | bytes` may also be a file.
     """
 
     def __init__(
@@ -43,7 +45,9 @@ class Endpoint:
         self.allows_requesters, self.allows_visitors = allows_requesters, allows_visitors
         hints = get_type_hints(handler)
         self.parameters: type[Input] | None = hints.get("parameters")
-        self.body: type[Input] | None = hints.get("body")
+        body_types = get_args(hints.get("body")) or (hints.get("body"),)
+        self.body: type[Input] | None = body_types[0]
+        self.accepts_file = bytes in body_types
         return_types = get_args(hints["return"]) or (hints["return"],)
         self.response: Any = next((option for option in return_types if not issubclass(option, Response)), None)
         fields = msgspec.structs.fields(self.parameters) if self.parameters else ()

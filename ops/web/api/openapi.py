@@ -9,7 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from ops.web.api import problems
-from ops.web.api.endpoints import Endpoint
+from ops.web.api.endpoints import FILE_MEDIA_TYPES, Endpoint
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
 
 Schema = dict[str, Any]
@@ -65,6 +65,8 @@ def _build_operation(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schem
         operation["description"] = description
     if endpoint.body:
         operation["requestBody"] = {"required": True, "content": {_JSON: {"schema": schemas[endpoint.body]}}}
+    for media_type in FILE_MEDIA_TYPES if endpoint.accepts_file else ():
+        operation["requestBody"]["content"][media_type] = {"schema": {"type": "string", "format": "binary"}}
     if endpoint.is_public:
         operation["security"] = []
     return operation

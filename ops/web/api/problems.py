@@ -16,7 +16,7 @@ MEDIA_TYPE: Final = "application/problem+json"
 EVENT_STREAM: Final = "text/event-stream"
 RETRY_AFTER_S: Final = 1
 
-_API_NAMES: Final = {"first": "from", "last": "until", "when": "hours"}
+_API_NAMES: Final = {"first": "from", "last": "until", "when": "hours", "sheets": "sheet"}
 """The fields whose name in the API differs from that in the use cases."""
 
 

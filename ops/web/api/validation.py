@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl
 import msgspec
 
 from ops.services.json_types import Input
-from ops.web.api.endpoints import Endpoint
+from ops.web.api.endpoints import FILE_MEDIA_TYPES, Endpoint
 from ops.web.api.problems import ApiError, invalid_field_error
 
 _LOCATED: Final = re.compile(r"(?P<reason>.*?)(?: - at `\$\.?(?P<path>[^`]*)`)?", re.DOTALL)
@@ -36,24 +36,29 @@ def parse_parameters(endpoint: Endpoint, path_values: Mapping[str, str], query: 
             raise invalid_field_error(
                 _sanitize_field_name(name), f"unknown parameter; this route accepts {accepted_names}"
             )
-        if name in texts:
+        if name in texts and endpoint.fields[name].type != list[str]:
             raise invalid_field_error(name, "the parameter is repeated")
         texts[name] = text
     values = {}
     for name, field in endpoint.fields.items():
-        if name in texts:
+        if field.type == list[str]:
+            values[field.name] = [_convert_parameter(name, text, str) for key, text in pairs if key == name]
+        elif name in texts:
             values[field.name] = _convert_parameter(name, texts[name], field.type)
         elif field.required:
             raise invalid_field_error(name, "the parameter is required")
     return endpoint.parameters(**values) if endpoint.parameters else None
 
 
-def parse_body(endpoint: Endpoint, content: bytes) -> Input | None:
-    """Return the JSON body, or None if the endpoint has none. Raises ApiError."""
+def parse_body(endpoint: Endpoint, content: bytes, content_type: str = "") -> Input | bytes | None:
+    """Return the JSON body or the file, or None if the endpoint has none. Raises ApiError."""
     if endpoint.body is None:
         if content:
             raise invalid_field_error("body", "this route takes no body")
         return None
+    is_file = endpoint.accepts_file and content_type.lower().startswith(FILE_MEDIA_TYPES)
+    if is_file and not content.removeprefix(BOM_UTF8).lstrip().startswith(b"{"):  # JSON may have any content type
+        return content
     # msgspec checks the length of an array only after it has built every item, so estimate the size first.
     if content.count(b"{") > OBJECTS_MAX or content.count(b",") > VALUES_MAX:
         raise invalid_field_error(
@@ -64,7 +69,8 @@ def parse_body(endpoint: Endpoint, content: bytes) -> Input | None:
     except msgspec.ValidationError as error:
         raise _invalid_body_error(str(error)) from None
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise invalid_field_error("body", f"expected JSON in UTF-8 ({error})") from None
+        remedy = "; send a file with Content-Type: application/octet-stream" if endpoint.accepts_file else ""
+        raise invalid_field_error("body", f"expected JSON in UTF-8 ({error}){remedy}") from None
 
 
 def _convert_parameter(name: str, text: str, kind: Any) -> Any:

@@ -13,14 +13,14 @@ from ops.text.output_formats import CSV, XLSX, write_csv
 from ops.text.workbook import build_workbook
 
 EXPORTS: Final = (CSV, XLSX)
-_XLSX: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+XLSX_MEDIA_TYPE: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
 def table_download_response(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
     """Return a table as a download, in the format given by the suffix of `path`."""
     kind = path.rpartition(".")[2]
     if kind != CSV:
-        return attachment_response(f"{name}.{kind}", build_workbook(headings, rows), _XLSX)
+        return attachment_response(f"{name}.{kind}", build_workbook(headings, rows), XLSX_MEDIA_TYPE)
     file = StringIO("\ufeff")  # the byte order mark makes spreadsheet applications read the file as UTF-8
     file.seek(0, 2)
     write_csv(file, headings, rows)

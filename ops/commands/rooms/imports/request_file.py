@@ -65,7 +65,7 @@ from ops.services.imports.import_preview import (
     PlanningProgress,
 )
 from ops.services.imports.import_results import PENDING, ImportReport, RowKind, RowResult
-from ops.services.imports.list_import import ListImport
+from ops.services.imports.list_import import ListImport, find_file_error, with_list_choices
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import LocalImportLog
 from ops.services.imports.preview_mismatches import MismatchCause
@@ -145,7 +145,10 @@ def import_request_file(
             print_json_unclear_rows(ImportReport(parsed_file, preview, _SAY))
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
-    _require_sendable_file(file, job, is_unattended=assume_yes)
+    if file_error := find_file_error(parsed_file, is_unattended=assume_yes):
+        raise OperationError(f"{file}: {printable_text(file_error)}", REFUSED)
+    if (limit := job.exceeded_limit) is not None:
+        raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
     if preview is None or preview.rows_to_send or preview.withdrawn_bookings or parsed_file.answers_to_save:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
@@ -175,11 +178,7 @@ def _read_request_file(
         return reader.read(data, faculties, read_options._replace(**other_options), answers)
 
     parsed_file = read_import_file(file, partial(new_faculties.read, read), ROLES, ask=not options.yes)
-    if options.cross_listed:
-        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable_listings)
-    if options.keep_rooms:
-        parsed_file = parsed_file.with_named_rooms()
-    return parsed_file
+    return with_list_choices(parsed_file, cross_listed=options.cross_listed, keep_rooms=options.keep_rooms)
 
 
 def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -> None:
@@ -209,21 +208,6 @@ def _build_import_options(options: FileOptions) -> ImportOptions:
         adopts=bool(options.replaces),
         releases_missing=options.release_missing,
     )
-
-
-def _require_sendable_file(file: Path, job: ListImport, *, is_unattended: bool) -> None:
-    """Raise OperationError if the file has problems or no requests, needs a decision, or would exceed a limit."""
-    parsed_file = job.parsed_file
-    if is_unattended and parsed_file.unusable_answers:
-        problem = printable_text(str(parsed_file.unusable_answers[0]))
-        remedy = "Correct the file, change the answer with --value or --column, or confirm without --yes"
-        raise OperationError(f"{file}: {problem}; nothing was sent. {remedy}", REFUSED)
-    if parsed_file.problems:
-        raise OperationError(f"{file}: {format_count(len(parsed_file.problems), 'problem')}; nothing was sent", REFUSED)
-    if not parsed_file.requests:
-        raise OperationError(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
-    if (limit := job.exceeded_limit) is not None:
-        raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
 
 
 @dataclass(kw_only=True)

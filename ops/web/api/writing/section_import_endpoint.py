@@ -38,21 +38,31 @@ class ImportParameters(Input):
         default=None, name="list"
     )
     plan: Annotated[bool, Meta(description="Only preview the results.")] = False
+    faculty: Annotated[int | None, Meta(description="The faculty of a file's rows that name none.")] = None
+    sheet: list[str] = []  # noqa: RUF012 - msgspec copies it
+    keep_rooms: Annotated[bool, Meta(description="Give sections the rooms that a file names.")] = False
+    cross_listed: Annotated[bool, Meta(description="Give a file's sections that are taught together one room.")] = False
 
 
-async def import_sections(call: Call, parameters: ImportParameters, body: SectionList) -> ImportResult:
+async def import_sections(call: Call, parameters: ImportParameters, body: SectionList | bytes) -> ImportResult:
     """Import a section list: plan and request rooms for new rows, and amend the requests of changed rows.
 
     Needs `program:F/*` for each faculty in the list and, to amend requests, an operator or `faculty:F`. After a 503 the
     import continues; send the same list again for its result.
+    A CSV file or workbook is treated as by `aulario import --yes`. Repeat `sheet` for several sheets, or give `*`.
     """
     sections = SectionsToImport(
         parameters.term,
-        body.sections,
+        () if isinstance(body, bytes) else body.sections,
         keeps_existing=parameters.keep,
         whole_term=parameters.whole_term,
         releases_missing=parameters.release_missing,
         list_name=parameters.list_name or "",
+        file=body if isinstance(body, bytes) else None,
+        faculty=parameters.faculty,
+        sheets=parameters.sheet,
+        keep_rooms=parameters.keep_rooms,
+        cross_listed=parameters.cross_listed,
     )
     return await run_import(call, sections, is_preview=parameters.plan)
 

@@ -10,7 +10,7 @@ from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms.wire.messages import FAILED
 from ops.errors import OperationError
-from ops.services.errors import Forbidden
+from ops.services.errors import Forbidden, InvalidInput
 from ops.services.imports.errors import ImportNotFound, ImportRefused
 from ops.services.imports.section_import import SectionsToImport, import_sections
 from ops.services.imports.section_results import ImportResult
@@ -18,14 +18,14 @@ from ops.services.plans import Actor
 from ops.web.actions.commands import sender_for_user
 from ops.web.actions.followed_log import FollowedLog
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, forbidden_error, unauthorized_error, unavailable_error
+from ops.web.api.problems import ApiError, forbidden_error, input_error, unauthorized_error, unavailable_error
 from ops.web.forked_workers import TIME_LIMIT_S
 from projections.rooms.directory.commands import INVALID_GRANT
 
 
 @dataclass
 class SectionImport:
-    """A list that its caller may send for the faculties that it names. `call` is its latest repetition."""
+    """A list that its caller may send for the faculties that it may name. `call` is its latest repetition."""
 
     call: Call
     sections: SectionsToImport
@@ -77,6 +77,8 @@ def import_error(error: OperationError) -> ApiError:
     """Return the problem for an error of an import or its undo."""
     if isinstance(error, Forbidden):
         return forbidden_error(str(error))
+    if isinstance(error, InvalidInput):
+        return input_error(error)
     if isinstance(error, ImportNotFound):
         return ApiError(404, str(error), field="id")
     if not isinstance(error, ImportRefused):
