@@ -145,6 +145,8 @@ class HttpChannel:
         """Return the response's JSON or a `_Failure`. Raises the Error of a definite refusal."""
         within_s = max(within_s, 0.001)
         if self._connection.is_interrupted:
+            if not self.is_usable:  # only a connection that was abandoned closes itself
+                self._connection.close()
             self._connection = HttpConnection(self._addresses)
         if not self.is_usable:  # `interrupt` may have reached only the previous connection
             self._connection.interrupt()

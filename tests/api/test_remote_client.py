@@ -219,6 +219,17 @@ def test_follower_gets_new_events_until_another_thread_closes_it(clients, open_c
     assert seen == [(f"{term}{day}", 1) for day in ("Mo", "Tu", "We")]
 
 
+def test_channel_that_is_interrupted_between_calls_closes_its_socket(open_client):
+    with open_client("url") as client:
+        client.bookings()
+        [channel] = client._channels._idle
+        socket = channel._connection._socket
+        channel.interrupt()
+        with pytest.raises(aulario.Error):
+            channel.call("bookings", {}, None, is_write=False)
+    assert socket.fileno() == -1
+
+
 def test_empty_poll_starts_no_process(clients):
     client = clients["directory"]
     *_, last = client.events()
