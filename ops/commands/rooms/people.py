@@ -158,7 +158,7 @@ def remove(account: str, keep_created: bool, key: Principal, cluster: ClusterOpt
 @people.command()
 @click.argument("account", type=_parse_account, required=False)
 @click.option("--name", "names", multiple=True, metavar="TEXT", help="Also erase this name. Repeat for each spelling.")
-@click.option("--file", type=click.File("rb"), help="A CSV file or workbook with an account and its names in each row.")
+@click.option("--file", type=click.File("rb"), help="A CSV file or workbook with an account and a name in each row.")
 @yes_option
 @_key_option
 @cluster_options
@@ -180,26 +180,27 @@ def erase(
       aulario people erase ana@example.edu --name "Ana Ruiz" --name "Ruiz, Ana" --dir cluster
       aulario people erase --file leavers.csv --dir cluster
     """
-    from ops.services.erasure.order import plan_erasure, read_people, require_erasable_configuration  # slow
+    from ops.services.erasure.order import plan_erasures, read_people, require_erasable_configuration  # slow
     from ops.services.erasure.preview import preview_erasure
 
     if bool(account) == bool(file) or (file and names):
         raise OperationError("give either ACCOUNT, with any --name, or --file", USAGE)
     config, actor = cluster.load_configuration(), Actor.with_key(key)
+    role = actor.operator_role()
     leavers = read_people(file) if file else {account or "": list(names)}
-    orders = [plan_erasure(actor, *leaver).command for leaver in leavers.items()]
+    orders = plan_erasures(longest_history(cluster).directory, leavers)
     for leaver in leavers:
         require_erasable_configuration(config, cluster.config_file or config_path(cluster.directory), leaver)
     with open_log_source(cluster) as source:
         preview = preview_erasure(source.data_dir, orders, today(), progress_reporter)
     _print_erasure_preview(orders, preview)
-    ask_confirmation(f"Remove {account or format_count(len(orders), 'account')} and order the erasure?", yes)
-    seqs = []
-    for order in orders:
+    ask_confirmation(f"Remove {account or format_count(len(leavers), 'account')} and order the erasure?", yes)
+    seqs = preview.directory.list_pending_erasures()
+    for order in (order for order in orders if order.account in leavers):
         # A second removal would end the grants that the first kept.
         if not preview.directory.person(order.account).is_blocked:
-            send_directory_change(config, plan_removal(actor, order.account).command, key, f"remove {order.account}")
-        seqs.append(send_directory_change(config, order, key, f"order the erasure of {order.account}"))
+            send_directory_change(config, plan_removal(actor, order.account).command, role, f"remove {order.account}")
+        seqs.append(send_directory_change(config, order, role, f"order the erasure of {order.account}"))
         click.echo(f"Removed {order.account}, and logged erasure order {seqs[-1]}.")
     echo(f"Next: stop the cluster, run `aulario erase {max(seqs)}` on every machine, and start the cluster.")
 
@@ -208,13 +209,12 @@ def _print_erasure_preview(orders: Sequence[ErasureOrdered], preview: ErasurePre
     directory, accounts = preview.directory, {order.account for order in orders}
     removals = [PersonRemoved(account) for account in accounts if not directory.person(account).is_blocked]
     sections = {
-        "To erase:": [" | ".join((order.account, *order.names)) for order in orders],
-        "Ordered earlier, and erased in the same run:": directory.pending_erasures.keys() - accounts,
+        "To erase, including any pending orders:": [" | ".join((order.account, *order.names)) for order in orders],
         "These texts would change. Check that none is about another person:": [
             f"{old} -> {new} ({format_count(count, 'time')})" for (old, new), count in preview.changes.items()
         ],
         "These reasons and contacts would remain, because they were entered for a faculty:": preview.staff_texts,
-        "These matches would remain, because they name a program, key or namesake:": preview.matching_texts,
+        "These matches would remain, as names of programs, keys, links or namesakes:": preview.matching_texts,
         "These names stand beside an account, but were not given. Add any that is theirs:": preview.other_names,
         "Remove the account from the list of these classes, or its next import restores it:": preview.listed_classes,
         "These would be revoked. To keep those that the person created, run `people remove --keep-created` first:": [

@@ -89,7 +89,7 @@ def _scrub_action(line: str, mentions: MentionIndex) -> str:
     # The trail records no roles, so a refused note of a lecturer looks like a reason of staff. The log keeps those.
     if action.get("reason") and mentions.is_person(action["who"]):
         action["reason"] = ERASED_TEXT
-    return json.dumps(_map_texts(action, mentions.pseudonymize), ensure_ascii=False) + "\n"
+    return json.dumps(_map_texts(_map_texts(action, mentions.pseudonymize), mentions.redact), ensure_ascii=False) + "\n"
 
 
 def _list_mail_drafts(directory: Path) -> list[Path]:

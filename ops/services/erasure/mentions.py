@@ -31,11 +31,12 @@ class Mentions:
         return self._pattern.sub(lambda match: ERASED_TEXT if match.lastindex else match[0], text)
 
     def pseudonymize(self, text: str) -> str:
-        """Replace the address and each name with a pseudonym of its own.
+        """Replace the address with a pseudonym, and a name with its own if it is all that someone acted under.
 
         A link named `Ana Ruiz` outlasted the removal of `ana@example.edu`, so one pseudonym would falsify the history.
         """
-        return self._pattern.sub(self._pseudonym_for, text)
+        is_person = self.is_person(text.removeprefix("owner:"))  # the prefix of a mail's recipient
+        return self._pattern.sub(lambda match: self._pseudonym_for(match) if is_person or match[1] else match[0], text)
 
     def is_person(self, name: str) -> bool:
         """Return whether a name under which someone acted is the address or one of the names."""

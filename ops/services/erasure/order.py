@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from operator import itemgetter
 from pathlib import Path
 from typing import IO, Final
 
@@ -12,17 +13,33 @@ from ops.errors import REFUSED, USAGE, OperationError
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import read_candidate_tables, read_content
 from ops.lists.tables.cells import is_placeholder
-from ops.services.erasure.mentions import Mentions
-from ops.services.plans import Actor, CommandPlan
+from ops.services.erasure.mentions import MentionIndex, Mentions
+from ops.text.formatting import printable_text
 from projections.rooms.directory.erasure import ERASED_NAMES_MAX
 from projections.rooms.directory.events import ErasureOrdered
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.accounts import account_of
 
 PEOPLE_MAX: Final = 5_000
 
 
-def plan_erasure(actor: Actor, account: str, names: Iterable[str]) -> CommandPlan[ErasureOrdered]:
-    """Order the erasure of a removed person. Raises OperationError."""
+def plan_erasures(directory: Directory, people: Mapping[str, Iterable[str]]) -> list[ErasureOrdered]:
+    """Return the pending orders and the new ones, in the sequence in which they will apply. Raises OperationError."""
+    by_seq = sorted(directory.pending_erasures.items(), key=itemgetter(1))
+    pending, new = {account: ErasureOrdered(account, tuple(names)) for account, (_, names) in by_seq}, []
+    for account, names in people.items():
+        # A new order replaces the account's pending one, so it must have that one's names too.
+        order = _build_order(account, [*names, *(pending[account].names if account in pending else ())])
+        if order != pending.get(account):
+            pending.pop(account, None)
+            new.append(order)
+    # Erasing `Ana Ruiz` before `Ana Ruiz Gómez` would leave `* Gómez`.
+    index = MentionIndex(dict(enumerate(new)))
+    new.sort(key=lambda order: -max((len(index.find_orders(name)) for name in order.names), default=1))
+    return [*pending.values(), *new]
+
+
+def _build_order(account: str, names: Iterable[str]) -> ErasureOrdered:
     clean_names = sorted(set(map(clean_text, names)))
     if len(clean_names) > ERASED_NAMES_MAX:
         raise OperationError(f"{account} has more than {ERASED_NAMES_MAX} names; remove some", USAGE)
@@ -31,7 +48,7 @@ def plan_erasure(actor: Actor, account: str, names: Iterable[str]) -> CommandPla
             raise OperationError(f"{name!r} is not a name; enter it as it was written, such as 'Ana Ruiz'", USAGE)
         if account_of(name):  # it would be erased without being blocked
             raise OperationError(f"{name} is an address, not a name; order its erasure separately", USAGE)
-    return CommandPlan(ErasureOrdered(account, tuple(clean_names)), actor.operator_role())
+    return ErasureOrdered(account, tuple(clean_names))
 
 
 def require_erasable_configuration(config: ClusterConfig, path: Path, account: str) -> None:
@@ -46,7 +63,7 @@ def require_erasable_configuration(config: ClusterConfig, path: Path, account: s
 
 
 def read_people(file: IO[bytes]) -> dict[str, list[str]]:
-    """Return the names of each account in a table whose rows have an address, and one name in each other cell."""
+    """Return the names of each account in a table whose rows have an address and at most one name."""
     try:
         tables = read_candidate_tables(read_content(file), allows_one_column=True).tables
     except InvalidImportFile as error:
@@ -58,18 +75,17 @@ def read_people(file: IO[bytes]) -> dict[str, list[str]]:
     for row in table.rows:
         cells = [cell for cell in map(clean_text, row.cells) if not is_placeholder(cell)]
         accounts = list(filter(None, map(account_of, cells)))
-        if "@" not in "".join(header := table.rows[0].cells) and "".join(row.cells[len(header) :]):
-            problem = f"{file.name}, line {row.line}, has more cells than the header"
-            raise OperationError(f"{problem}; put quotes around a name with a comma", USAGE)
-        if len(accounts) == 1:
-            people.setdefault(accounts[0], []).extend(cell for cell in cells if not account_of(cell))
-        elif row is not table.rows[0] or "@" in "".join(cells):
-            problem = f"{file.name}, line {row.line}, has {len(accounts)} addresses"
-            raise OperationError(f"{problem}; give each row one address, and one name in each other cell", USAGE)
-        elif sum(not title.lower().startswith(("name", "nombre")) for title in cells) > 1:
-            # A department or a first name would be erased from everyone's texts.
-            problem = f"{file.name} has the columns {', '.join(cells)}"
-            raise OperationError(f"{problem}; keep only the addresses, and full names under the title name", USAGE)
+        is_header = row is table.rows[0] and "@" not in "".join(cells)
+        # A department or a first name would be erased from everyone's texts.
+        has_only_names = len(cells) < 2 or any(word in "".join(cells).lower() for word in ("name", "nombre"))
+        if len(cells) > 2 or not (has_only_names if is_header else len(accounts) == 1):
+            raise OperationError(
+                f"{file.name}: line {row.line} is not an address and a full name: {printable_text(' | '.join(cells))}; "
+                "remove other columns, use one row for each spelling, and put quotes around a name with a comma",
+                USAGE,
+            )
+        for account in accounts:
+            people.setdefault(account, []).extend(cell for cell in cells if not account_of(cell))
     if not 0 < len(people) <= PEOPLE_MAX or table.is_truncated:
         raise OperationError(f"{file.name} has no addresses or too many; list 1 to {PEOPLE_MAX} people", USAGE)
     return people

@@ -11,7 +11,7 @@ from es.codec import LogEntry
 from ops.lists.tables.cells import value_key
 from ops.lists.values import meanings
 from ops.services.erasure.event_parts import EventPart, requirements_in, rewrite_part, with_fields
-from ops.services.erasure.mentions import ERASED_TEXT, Mentions
+from ops.services.erasure.mentions import ERASED_TEXT, Mentions, redact_phrases
 from ops.text.reasons import is_own_reason
 from projections.rooms import events
 from projections.rooms.directory.erasure import pseudonym_of
@@ -25,6 +25,7 @@ from projections.rooms.directory.events import (
 from projections.rooms.directory.grants import FEED, Grant
 from projections.rooms.domain.origin import Origin, short_digest
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.event_encoding import attribution_of, stamp_of
 from projections.rooms.history.booking import Booking
 from projections.rooms.personal_data import ACCOUNT, DIGEST, NAME, PersonalField, rewrite_event
@@ -34,10 +35,10 @@ _ERASED_DIGEST: Final = short_digest(ERASED_TEXT)
 
 
 class PersonEraser:
-    """It must get, in order, every part of an event that mentions the person or has a text that it passed to `watch`.
+    """It must get, in order, every part of an event that mentions the person or has a key that it passed to `watch`.
 
-    It reads no texts from the bookings, because earlier orders may have changed those. `own_texts` collects what the
-    person wrote and was blanked.
+    A key is a digest or a transaction id. It reads no texts from the bookings, because earlier orders may have changed
+    those. `own_texts` collects what the person wrote and was blanked.
     """
 
     def __init__(self, order_seq: int, order: ErasureOrdered, watch: Callable[[str], None]) -> None:
@@ -67,7 +68,9 @@ class PersonEraser:
         if self._account in requirements.instructors:
             self._own_bookings.add(number)
         if names := dict(requirements.details).get("instructor"):
-            self._new_names[number, short_digest(names)] = self._rewrite_instructor_names(names, bookings[0])
+            self._new_names[number, short_digest(names)] = self._rewrite_instructor_names(
+                names, requirements.accounts, bookings[0]
+            )
         replace = partial(self._replace, number, isinstance(part, LogEntry) and self._is_personal(part, bookings))
         if bookings and not bookings[0].owner:  # a row may have the same words as a lecturer's note
             self._record_new_digests(part, rewrite_part(part, replace))
@@ -81,6 +84,7 @@ class PersonEraser:
         numbers = [booking.number for booking in bookings]
         if stamp is not None and stamp.role == REQUESTER_ROLE:
             self._own_bookings.update(numbers)
+            self._watch(transaction_id_of(entry.request_id))
             return True
         is_closure = isinstance(record, events.Corrected) and (record.closed or record.closures)  # it is about a room
         is_new = isinstance(record, events.Reserved | events.Denied)
@@ -98,28 +102,29 @@ class PersonEraser:
             self.own_texts.add(text)
             if not is_reason:  # another person's amendment logs all of a booking's details again
                 self._request_texts[number].add(text)
-                self._watch(text)
-        if is_personal or (not is_reason and text in self._request_texts.get(number, ())):
             return ERASED_TEXT
         if field.data_class is NAME and field.key:
             return self._new_names[number, short_digest(text)]
-        return self._mentions.redact(text)
+        return self._mentions.redact(text if is_reason else redact_phrases(text, self._request_texts.get(number, ())))
 
-    def _rewrite_instructor_names(self, text: str, booking: Booking) -> str:
-        """Erase the person from names that are separated by `;`, unless the accounts show that a namesake is meant."""
-        accounts, names = booking.requirements.accounts, text.split(";")
+    def _rewrite_instructor_names(self, text: str, accounts: Sequence[str], booking: Booking) -> str:
+        """Erase the person from names that are separated by `;`, unless the accounts beside them show a namesake."""
+        names, earlier = text.split(";"), self._new_names.get((booking.number, short_digest(text)))
         if self._mentions.redact(text) == text:
             return text
-        if any(map(self._mentions.is_person, names)) and (booking.number in self._own_bookings or not accounts):
+        may_be_own = booking.number in self._own_bookings or not (accounts or earlier)
+        if may_be_own and any(map(self._mentions.is_person, names)):
             self._own_bookings.add(booking.number)
             return ";".join(
                 (self._mentions if self._mentions.is_person(name) else self._address).redact(name) for name in names
             )
-        if (earlier := self._new_names.get((booking.number, short_digest(text)))) is not None:
-            return earlier  # the accounts changed, but the name still means the same person
-        is_namesake = self._account not in accounts if accounts else self._is_namesake.get(text, False)
+        if earlier:
+            return earlier  # the accounts may have changed, but the name still means the same person
+        is_namesake = self._account not in (booking.requirements.accounts or [self._account])
         if accounts:
             self._is_namesake[text] = is_namesake and self._is_namesake.get(text, True)
+        else:
+            is_namesake = self._is_namesake.get(text, is_namesake)
         return (self._address if is_namesake else self._mentions).redact(text)
 
     def _replace_digests(self, number: int, field: PersonalField, text: str) -> str:

@@ -71,7 +71,8 @@ class PreviewingRewriter(LogRewriter):
                 is_coming = booking.state in (CONFIRMED, DENIED) and not (
                     booking.calendar and booking.calendar.last < today
                 )
-                if is_coming and booking.origin and booking.origin.accounts:
+                versions = [step.after for step in booking.timeline() if step.import_id or step.seq == booking.number]
+                if is_coming and booking.origin and account in versions[-1].requirements.accounts:
                     self._preview.listed_classes.add(f"{account}: {booking.name} in {booking.term.name}")
         return self._preview
 
@@ -101,14 +102,16 @@ class PreviewingRewriter(LogRewriter):
             if place.data_class is ACCOUNT and place.record is not MailPositionSaved:
                 self._preview.unknown_accounts.discard(text.lower())
                 yield text, "(a pseudonym)"
-            elif place.data_class not in (ACCOUNT, DIGEST) and place.record is not ImportAnswersSaved:
-                yield text, dict(new_texts).get(place, "(dropped)")
+            elif place.data_class not in (ACCOUNT, DIGEST) and place.record not in (ImportAnswersSaved, ErasureOrdered):
+                yield text, dict(new_texts)[place]
 
     def _record_other_names(self, booking: Booking) -> None:
-        for account in filter(self._people.__contains__, booking.requirements.accounts):
-            names = dict(booking.requirements.details).get("instructor", "")
-            if names and not any(map(self._people[account].is_person, names.split(";"))):
-                self._preview.other_names.add(f"{account}: {names}")
+        accounts = booking.requirements.accounts
+        for account in filter(self._people.__contains__, accounts):
+            names = [name.strip() for name in dict(booking.requirements.details).get("instructor", "").split(";")]
+            others = [name for name in names if not self._people[account].is_person(name)]
+            if others == names or len(names) > len(accounts):  # otherwise they are the other accounts' names
+                self._preview.other_names.update(f"{account}: {name}" for name in others if name.strip(ERASED_TEXT))
 
 
 def _texts_in(values: tuple[Any, ...]) -> Iterator[str]:

@@ -33,7 +33,7 @@ class LogRewriter:
 
     def __init__(self, orders: Mapping[int, ErasureOrdered]) -> None:
         self.history, self.mentions = RequestHistory(), MentionIndex(orders)
-        self._orders_by_text = defaultdict[str, set[int]](set)
+        self._orders_by_key = defaultdict[str, set[int]](set)
         self._erasers = {seq: PersonEraser(seq, order, partial(self._watch, seq)) for seq, order in orders.items()}
         self._prev_hash = GENESIS_HASH
         self._mail_position: MailPositionSaved | None = None
@@ -65,9 +65,9 @@ class LogRewriter:
         return self._keep_mail_order(entry, new_entry) if entry.type == MailPositionSaved.__name__ else new_entry
 
     def _rewrite_part(self, seq: int, part: EventPart) -> EventPart:
-        order_seq = 0
+        order_seq, amended_id = 0, transaction_id_of(part.request_id) if isinstance(part, events.Amended) else ""
         while True:  # an order changes the texts and digests that the next ones look for
-            matching: set[int] = set()
+            matching = set(self._orders_by_key.get(amended_id, ()))
             part = rewrite_part(part, partial(self._scan, matching))
             if not (order_seq := min((later for later in matching if later > order_seq), default=0)):
                 return part
@@ -78,15 +78,15 @@ class LogRewriter:
         if field.record is ImportAnswersSaved:  # its values are normalized
             matching.update(self._erasers)
         elif field.data_class is not DIGEST:
-            matching.update(self.mentions.find_orders(text), self._orders_by_text.get(text, ()))
+            matching.update(self.mentions.find_orders(text))
         elif field.key:
-            matching.update(*(self._orders_by_text.get(digest, ()) for digest in text.split(" ")))
+            matching.update(*(self._orders_by_key.get(digest, ()) for digest in text.split(" ")))
         elif field.record is not SubjectBound:  # nothing tells whom a list or an API call named
             return ""
         return text
 
-    def _watch(self, order_seq: int, text: str) -> None:
-        self._orders_by_text[text].add(order_seq)
+    def _watch(self, order_seq: int, key: str) -> None:
+        self._orders_by_key[key].add(order_seq)
 
     def _bookings_in(self, seq: int, part: EventPart) -> Sequence[Booking]:
         self._bookings = self._bookings or {step.after.key: step.after for step in self.history.steps_at(seq)}

@@ -8,6 +8,7 @@ from es.machine import Event
 from projections.rooms.correction_results import allocations_after
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.requirements import shown_program
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import Corrected, Released, TermDated
@@ -45,7 +46,7 @@ def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:
     booking = BookingState(
         faculty_id=key[0],
         transaction_id=transaction_id_of(key[1]),
-        program=state.programs[key[0], outcome.program_id],
+        program=shown_program(state.programs[key[0], outcome.program_id], state.original_requirements(key, outcome)),
         requirements=outcome.fit,
         placements=state.placements(key)[1] if past_placements is None else past_placements.placements,
         catalog=term.catalog,

@@ -7,7 +7,7 @@ from copy import copy
 
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.requirements import ANY, Requirements, display_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import is_weekly, times_within_term
 from projections.rooms.events import recorded_requirements_of
 from projections.rooms.state.outcomes import TransactionOutcome
@@ -108,7 +108,7 @@ def _program_and_requirements(state: WriteModel, key: TransactionKey) -> tuple[s
         return state.programs[key[0], hold.reserved.program_id], recorded_requirements_of(hold.reserved) or ANY
     outcome = state.find_outcome(*key)
     assert outcome is not None
-    return state.programs[key[0], outcome.program_id], outcome.fit
+    return shown_program(state.programs[key[0], outcome.program_id], outcome.fit), outcome.fit
 
 
 def describe_occupant(state: WriteModel, allocation: CurrentAllocation) -> tuple[str, dict[str, str | int]]:

@@ -262,9 +262,9 @@ EVENTS_PROGRAM: Final = "(events)"
 """The stored program of a faculty's events. Their titles may name people, and a program's name cannot be erased."""
 
 
-def shown_program(program: str, original: Requirements) -> str:
-    """Return the program that readers see, given the stored one. For an event, that is its first title."""
-    return original.name or program if program == EVENTS_PROGRAM else program
+def shown_program(program: str, requirements: Requirements) -> str:
+    """Return the program that readers see, given the stored one. For an event, that is its name or title."""
+    return (requirements.name or requirements.title or program) if program == EVENTS_PROGRAM else program
 
 
 def display_name(program: str, requirements: Requirements | None) -> str:

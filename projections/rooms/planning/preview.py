@@ -11,7 +11,7 @@ from typing import TypeAlias
 from projections.rooms.commands import ACCEPTED, Change
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.requested_dates import resolve_dates, seats_during
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, shown_program
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -307,7 +307,9 @@ class ImportPreview:
         moves = []
         for move in plan.moves:
             change = Change(move.faculty_id, move.transaction_id, move.room, move.to)
-            moves.append(PreviewMove(change, state.programs[move.faculty_id, move.program_id], move.fit))
+            moves.append(
+                PreviewMove(change, shown_program(state.programs[move.faculty_id, move.program_id], move.fit), move.fit)
+            )
         if moves:
             changes = tuple(move.change for move in moves)
             if (refusal := self._dry_run.correct(term, changes=changes)) is not None:

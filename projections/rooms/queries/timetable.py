@@ -221,7 +221,8 @@ def program_names(program: str, requirements: Requirements) -> set[str]:
     """Return the programs whose timetables show a booking. A title must not select a course's timetable."""
     if program == REQUESTS_PROGRAM:
         return set()
-    sections = [name for name in requirements.further_names if name != requirements.title]
+    is_named_by_title = requirements.name in (program, requirements.title) or requirements.title == program
+    sections = requirements.also if is_named_by_title and not requirements.group else requirements.further_names
     return {program, *requirements.further_names, *_course_names(sections)} - {EVENTS_PROGRAM}
 
 

@@ -44,7 +44,7 @@ class ErasureCampus(RuledCampus):
         result = self.do(ChangeDirectory(self.new_id(), event, actor))
         return result.code or result.status
 
-    def amend(self, name, by=COORDINATOR, **fields):
+    def amend(self, name, /, by=COORDINATOR, **fields):
         assert isinstance(self.correct(by, amendments=(Amendment(1, name, **fields),)), TermChangeResult)
 
     def order(self, account=ANA, names=NAMES):

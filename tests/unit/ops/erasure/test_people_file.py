@@ -1,10 +1,10 @@
-"""The file of `aulario people erase --file`, as people save it."""
+"""The orders of `aulario people erase`, and its file as people save it."""
 
 import pytest
 
 from ops.errors import OperationError
-from ops.services.erasure.order import read_people
-from tests.unit.ops.erasure.campus import ANA, JUANA
+from ops.services.erasure.order import plan_erasures, read_people
+from tests.unit.ops.erasure.campus import ANA, JUANA, ErasureCampus
 
 
 def read(tmp_path, text, encoding="utf-8"):
@@ -17,9 +17,9 @@ def read(tmp_path, text, encoding="utf-8"):
 @pytest.mark.parametrize(
     "text",
     [
-        f'{ANA},Ana Muñoz,"Muñoz, Ana"\n{JUANA}',
+        f'{ANA},Ana Muñoz\n{ANA},"Muñoz, Ana"\n{JUANA}',
         f"Nombre;Correo\r\nAna Muñoz;Ana@Example.edu\r\n\r\nMuñoz, Ana; {ANA}\r\nn/a;{JUANA}\r\n",
-        f"account\tname\tname 2\n{ANA}\tAna Muñoz\tMuñoz, Ana\n{JUANA}\t\t\n",
+        f"Email\tFull name\n{ANA}\tAna Muñoz\n{ANA}\tMuñoz, Ana\n{JUANA}\t\t\n",
     ],
 )
 def test_each_account_gets_its_names(tmp_path, text, encoding):
@@ -33,14 +33,27 @@ def test_file_may_have_only_addresses(tmp_path):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (f"Email,Name,Department\n{ANA},Ana Muñoz,Physics", "has the columns Email, Name, Department"),
-        (f"Email,First name,Last name\n{ANA},Ana,Muñoz", "full names"),
+        (f"Email,Department\n{ANA},Physics", "line 1.*Department; remove other columns"),
+        (f"Email,First name,Last name\n{ANA},Ana,Muñoz", "full name"),
         (f"Email,Name\n{ANA},Muñoz, Ana", "line 2.*quotes"),
-        (f"{ANA},Ana Muñoz\njuana,Juana Gil", "line 2, has 0 addresses"),
-        (f"{ANA},{JUANA}", "line 1, has 2 addresses"),
+        (f"{ANA},Ana Muñoz\njuana,Juana Gil", "line 2 is not an address"),
+        (f"{ANA},{JUANA}", "line 1 is not an address"),
         ("account,name\n", "no addresses"),
     ],
 )
 def test_file_that_could_erase_other_words_or_miss_someone_is_refused(tmp_path, text, message):
     with pytest.raises(OperationError, match=message):
         read(tmp_path, text)
+
+
+def test_second_order_keeps_the_names_of_the_first_and_follows_other_pending_orders():
+    campus = ErasureCampus()
+    campus.order(ANA, ("Ana Ruiz",))
+    campus.order(JUANA, ())
+    orders = plan_erasures(campus.history.directory, {ANA: ["Ruiz, Ana"]})
+    assert [(order.account, order.names) for order in orders] == [(JUANA, ()), (ANA, ("Ana Ruiz", "Ruiz, Ana"))]
+
+
+def test_name_that_contains_another_leavers_is_erased_first():
+    orders = plan_erasures(ErasureCampus().history.directory, {ANA: ["Ana Ruiz"], JUANA: ["Ana Ruiz Gómez"]})
+    assert [order.account for order in orders] == [JUANA, ANA]

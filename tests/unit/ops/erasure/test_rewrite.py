@@ -157,6 +157,7 @@ def test_coordinators_reason_is_blanked_only_for_a_class_that_they_taught():
         ([("Ana Muñoz Gil; Ana Muñoz", ANA, JUANA)], "Ana Muñoz Gil; *"),
         ([("Ana Muñoz", ANA), ("Ana Muñoz Gil", JUANA)], "Ana Muñoz Gil"),
         ([("Dr. Ana Muñoz", ANA), ("Dr. Ana Muñoz", JUANA)], "Dr. *"),
+        ([("Juana Gil", JUANA), ("Ana Muñoz", JUANA), ("Ana Muñoz", ANA)], "*"),
         ([("Ana Muñoz",), ("Ana Muñoz", JUANA)], "*"),
         ([("Ana Muñoz Gil", JUANA), ("Ana Muñoz Gil", ANA, JUANA)], "Ana Muñoz Gil"),
     ],
@@ -170,6 +171,19 @@ def test_accounts_tell_a_namesake_from_the_person(versions, expected):
     section = booking(erase(campus), "class")
     assert dict(section.requirements.details)["instructor"] == expected
     assert section.origin == Origin.of(section.at(0).requirements)
+
+
+def test_note_is_erased_where_staff_added_to_it():
+    campus = campus_with_ana()
+    campus.amend("by ana", details=(("note", f"{NOTE}. Key at desk"),))
+    assert booking(erase(campus), "by ana").requirements.details == (("note", "*. Key at desk"),)
+
+
+@pytest.mark.parametrize("name", ["ana muñoz gil", "ana.gomez"])
+def test_namesake_keeps_the_name_under_which_they_act(name):
+    campus = ErasureCampus()
+    campus.ask("talk", by=Attribution(name, OIDC, role="requester"))
+    assert booking(erase(campus), "talk").owner == name
 
 
 def test_known_namesake_also_keeps_their_name_in_a_list_without_accounts():

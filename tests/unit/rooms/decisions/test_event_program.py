@@ -1,5 +1,7 @@
 """A faculty's events share one stored program, and readers see each one's title in its place."""
 
+import pytest
+
 from nodes.rooms import principals
 from ops.services.bookings.book import NewBooking, plan_booking
 from ops.services.plans import Actor
@@ -9,7 +11,7 @@ from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.timetable import program_requests, programs_in
 from tests.unit.ops.erasure.campus import ErasureCampus
-from tests.unit.rooms.ruled_campus import NEXT_WEEK, TERM, RuledCampus, on
+from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, RuledCampus, on
 
 
 def book_event(campus, transaction_id, title, room="A1"):
@@ -36,6 +38,15 @@ def test_simultaneous_events_are_selected_only_by_their_exact_titles():
     assert program_requests(history, TERM, "Algebra party") == {campus.booking("a").number}
     assert program_requests(history, TERM, "Algebra") == program_requests(history, TERM, EVENTS_PROGRAM) == set()
     campus.assert_consistent()
+
+
+@pytest.mark.parametrize("change", [{"name": ""}, {"name": "Choir gala"}, {"details": (("title", "Other"),)}])
+def test_edited_event_joins_no_course_and_is_named_in_refusals(change):
+    campus = ErasureCampus()
+    book_event(campus, "a", "Choir night")
+    campus.amend("a", **change)
+    assert program_requests(campus.history, TERM, "Choir") == set()
+    assert campus.booking("a").name in campus.correct(actor=OPERATOR, closes=("A1",)).reason
 
 
 def test_id_of_an_event_is_not_reused_for_another_title():
