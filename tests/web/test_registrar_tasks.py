@@ -97,13 +97,10 @@ def test_double_booked_sections_are_combined_only_on_request(browse, term, check
     page = browse(f"/pedir/lista?periodo={term}", language="en")
     page.upload("#archivo", Upload("clash.csv", f"Faculty,Course,Hours,Room,Enrolled,Instructor\n{rows}".encode()))
     page.submit()
-    choices_url = f"{page.url}?elegir=1"
     clashes = page.texts("#clashes li")
     check_look(page, "double-booked")
-    page.submit()
     assert "Book 2 sections" in page.text("main")
     assert clashes == ["Art (90) + Law (35): 125 students"]
-    page.goto(choices_url)
     page.check("Combine these sections anyway")
     page.submit()
     assert "Art (90) + Law (35)" in page.text("#cross-listed")

@@ -109,10 +109,10 @@ def test_term_use_names_a_mistake(site, term):
 def test_zone_is_chosen_on_the_page_and_by_command(site, browse, term, check_look):
     page = browse(f"/periodos/fechas?periodo={term}", language="en")
     page.fill("#zona", "Bogotá")
-    assert page.click("Save the time zone").status == 400
+    assert page.click("Save only the time zone").status == 400
     assert "such as America/Bogota" in page.text(".error")
     page.fill("#zona", "america/new york")
-    page.click("Save the time zone")
+    page.click("Save only the time zone")
     assert "The time zone is America/New_York" in page.text("main")
     check_look(page, "time-zone")
     assert site.run("term", "zone") == "America/New_York\n"

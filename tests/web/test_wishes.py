@@ -49,7 +49,6 @@ def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, bro
     page = browse("/pedir/lista")
     preview(page, CROSS_LISTED.format(10))
     assert "Ecología 01 (10): 22 estudiantes" in page.text("#file-choices")
-    page.click("Continuar")
     assert "Botánica 02 / Ecología 01" in page.text("#new")
     send(page, "Reservar aula para un grupo")
 
@@ -359,20 +358,18 @@ def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(site, 
     assert {row["program"] for row in site.rows("allocations", "--term", "orden")} == {"Arte", "Redes", "Coro", "Danza"}
 
 
-def test_import_asks_about_rooms_and_cross_listing_before_it_plans(site, browse, check_look, tmp_path):
+def test_import_asks_about_rooms_and_cross_listing_in_its_preview(site, browse, check_look, tmp_path):
     open_term(site, "pregunta", "room,seats\nA-1,40\nA-2,70\n", tmp_path)
     text = "Asignatura;Grupo;Cupo;Horario;Aula\nArte;A;10;Lu 8-10;A-2\nCoro;A;10;Lu 8-10;A-2\n"
     page = browse("/pedir/lista")
     preview(page, text, term="pregunta")
-    assert page.texts("main .main") == ["Continuar"]
+    assert page.texts("main .main") == ["Reservar aula para un grupo"]
     check_look(page, "file-choices")
-    page.click("Continuar")
     assert re.search("Arte A / Coro A.*A-2", page.text("#new"))
     assert "Un grupo conserva" in page.text("#named-rooms")
 
-    page.click("Cambiar estas opciones")
     page.uncheck("Unir los grupos que comparten clase")
-    page.click("Continuar")
+    page.submit()  # a changed box is previewed, not sent
     assert re.search("Coro A.*A-2 está ocupada", page.text("#displaced"))
     assert page.texts("main .main") == ["Reservar aula para 2 grupos"]
 
@@ -387,7 +384,6 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
 
     def upload(*rows):
         preview(page, "\n".join(["Asignatura;Grupo;Cupo;Horario;Edificio;Aula", *rows]), term="lista")
-        page.click("Continuar")
 
     def allocations():
         return {row["program"]: row for row in site.rows("allocations", "--term", "lista")}

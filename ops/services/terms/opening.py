@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 from uuid import uuid4
 
 from es.name_validation import find_name_error
 from nodes.rooms.wire.schema import OpenRequest
+from ops.config.time_zone import today
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
+from ops.text.translations import Translations
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.name_matching import find_similar_term
+from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.catalog_preview import CatalogPreview, preview_catalog, requests_losing_rooms
 from projections.rooms.queries.event_log import EventLogReader
+from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 
 
@@ -32,6 +38,7 @@ class RoomListEffects(NamedTuple):
 
     changes: CatalogPreview | None
     losing: Sequence[RequestLifecycle]
+    lines_by_kind: Mapping[str, Sequence[str]]
 
 
 def check_new_term_name(history: RequestHistory, term: str) -> None:
@@ -47,9 +54,74 @@ def find_source_term(history: RequestHistory) -> str:
     return next((term.name for term in reversed(history.terms.values()) if not term.catalog.is_sample), "")
 
 
-def preview_room_list(history: RequestHistory, rooms: TermRoomList) -> RoomListEffects:
+def preview_room_list(history: RequestHistory, rooms: TermRoomList, translate: Translations) -> RoomListEffects:
     losing = map(RequestQuery(history).lifecycle_of, requests_losing_rooms(history, *rooms))
-    return RoomListEffects(preview_catalog(history, *rooms), list(filter(None, losing)))
+    changes, lines = preview_catalog(history, *rooms), {}
+    if changes is not None:
+        new_ids = {**changes.renamed, **changes.questions}  # the list is refused unless the user confirms them all
+        lines = _describe_changes(history, rooms.term, rooms.catalog, new_ids, translate)
+    return RoomListEffects(changes, list(filter(None, losing)), lines)
+
+
+def _describe_changes(
+    history: RequestHistory, term: str, catalog: Catalog, new_ids: Mapping[str, str], translate: Translations
+) -> dict[str, list[str]]:
+    """Return the lines of each kind of change, by its key in the translation table `terms`."""
+    old = {new_ids.get(room.id, room.id): room for room in history.terms[term].catalog.current_rooms}
+    new = {room.id: room for room in catalog.current_rooms}
+    differences = {name: "; ".join(_differences(old[name], new[name], translate)) for name in new if name in old}
+    changes = {
+        "renamed": [f"{old_id} → {new_id}" for old_id, new_id in new_ids.items()],
+        "new": [name for name in new if name not in old],
+        "missing": [name for name in old if name not in new],
+        "changed": [f"{name}: {text}" for name, text in differences.items() if text],
+        "unsuited": list(_unsuited_classes(history, term, catalog, new_ids, translate)),
+    }
+    return {kind: lines for kind, lines in changes.items() if lines}
+
+
+def _differences(old: Room, new: Room, translate: Translations) -> Iterator[str]:
+    def values(room: Room) -> dict[str, object]:
+        return {
+            "lists.holds.type": translate(f"lists.holds.{room.kind}"),
+            "lists.holds.building": room.building,
+            "lists.holds.seats": room.seats or "?",
+            "lists.holds.labels": ", ".join(sorted(room.labels)),
+            "lists.holds.kept_for": ", ".join(owner.faculty for owner in room.kept_for),
+            "terms.parts": ", ".join(room.parts),
+        }
+
+    before, empty = values(old), translate("imports.no_value")
+    for key, after in values(new).items():
+        if after != before[key]:
+            yield f"{translate(key)} {before[key] or empty} → {after or empty}"
+
+
+def _unsuited_classes(
+    history: RequestHistory, term: str, new: Catalog, new_ids: Mapping[str, str], translate: Translations
+) -> Iterator[str]:
+    """Yield a line for each class that loses needed seats or features. Shortages that it already has are omitted."""
+    old = history.terms[term].catalog
+    for section in PlacementQuery(history, term).sections:
+        problems = []
+        for old_id, when in section.placements:
+            name = new_ids.get(old_id, old_id)
+            remaining_times = when.times & when.calendar.days(today()) if when.calendar else when.times
+            if name not in new.ids or not remaining_times:
+                continue
+            old_seats, seats = old.rooms[old.ids.index(old_id)].seats, new.rooms[new.ids.index(name)].seats
+            students = seats_during(section.fit, remaining_times, when.calendar)
+            if 0 < seats < students and seats != old_seats:  # 0 is an unknown capacity
+                problems.append(translate("imports.room_too_small", room=name, students=students, seats=seats))
+            for feature in section.fit.needs:
+                if _has_feature(old, old_id, feature) and not _has_feature(new, name, feature):
+                    problems.append(translate("terms.lacks_feature", room=name, feature=feature))
+        if problems:
+            yield f"{section.name} ({'; '.join(problems)})"
+
+
+def _has_feature(catalog: Catalog, room: str, feature: str) -> bool:
+    return bool(rooms_suitable_for(catalog, Requirements(needs=(feature,))) >> catalog.ids.index(room) & 1)
 
 
 def plan_opening(

@@ -6,16 +6,14 @@ import threading
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
 
 from ops.errors import OperationError
 from ops.lists.requests import RequestImport
 from ops.services.imports.bulk_submit import BulkSubmission
-from ops.services.imports.import_preview import (
-    PlanningProgress,
-)
+from ops.services.imports.import_preview import PlanningProgress
 from ops.services.imports.list_import import ListImport
 from ops.services.imports.preview_mismatches import MismatchCause
 from ops.services.plans import Actor
@@ -35,15 +33,25 @@ PREVIEW_WAIT_S: Final = 300.0
 _preview_slots = threading.BoundedSemaphore(PREVIEWS_MAX)
 
 
+class FileChoices(NamedTuple):
+    """Whether to keep a file's rooms, combine its cross-listed sections, and combine those that seem double-booked."""
+
+    keeps_rooms: bool = False
+    combines_sections: bool = False
+    combines_clashes: bool = False
+
+
+PRESELECTED_CHOICES: Final = FileChoices(keeps_rooms=True, combines_sections=True)
+
+
 @dataclass(kw_only=True)
 class ImportJob(ListImport):
     """An uploaded file of requests and the progress of its import. Its `preview` is None if no local log is readable.
 
     - `version`: the number of previews started, with which a form names the preview that the user saw
     - `planning_progress`: set while a preview is being computed
-    - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines_sections`), also
-      those that seem to be double-booked (`combines_clashes`), or to keep its rooms (`keeps_rooms`)
-    - `awaits_choices`: whether the user has yet to make these choices, which precede the first preview
+    - `file_as_read`: the file before `file_choices` were applied
+    - `uncombined_file`: the file after only the choice about its rooms was applied
     - `refusal`: why the servers refused the changes of an earlier preview
     - `error`: the error that stopped the sending
     - `error_code`: its code, if the primary accepts nothing more of this submission
@@ -54,11 +62,9 @@ class ImportJob(ListImport):
     name: str
     version: int = 0
     planning_progress: PlanningProgress | None = None
-    file_as_read: RequestImport | None = None
-    combines_sections: bool = False
-    combines_clashes: bool = False
-    keeps_rooms: bool = False
-    awaits_choices: bool = False
+    file_as_read: RequestImport
+    uncombined_file: RequestImport | None = None
+    file_choices: FileChoices = PRESELECTED_CHOICES
     is_sending: bool = False
     refusal: str | None = None
     error: str | None = None
@@ -79,20 +85,25 @@ class ImportJob(ListImport):
     @property
     def has_file_choices(self) -> bool:
         """Whether the file names rooms that could be kept, or has sections that could be combined."""
-        parsed_file = self.file_as_read or self.parsed_file
-        return bool(parsed_file.named_room_count or parsed_file.combinable_listings)
+        return bool(self.file_as_read.named_room_count or self.file_as_read.combinable_listings)
 
     def apply_file_choices(self) -> None:
         """Apply the user's choices to the file as it was read. Refresh the preview afterwards."""
-        parsed_file = self.file_as_read = self.file_as_read or self.parsed_file
-        if self.keeps_rooms:
-            parsed_file = parsed_file.with_named_rooms()
-        groups = parsed_file.combinable_groups(clashing=False) if self.combines_sections else []
-        if self.combines_clashes:
-            groups += parsed_file.combinable_groups(clashing=True)
-        self.parsed_file = parsed_file.with_combined_sections(groups)
-        # The rows have other indexes now.
-        self.options = self.options._replace(overruled=frozenset(), over_capacity=frozenset())
+        file, choices, old_rows = self.file_as_read, self.file_choices, _row_keys(self.parsed_file)
+        if choices.keeps_rooms and file.named_room_count:
+            file = file.with_named_rooms()
+        groups = file.combinable_groups(clashing=False) if choices.combines_sections else []
+        if choices.combines_clashes:
+            groups += file.combinable_groups(clashing=True)
+        self.uncombined_file, self.parsed_file = file, file.with_combined_sections(groups)
+
+        def new_indexes(old_indexes: frozenset[int]) -> frozenset[int]:
+            ticked_rows = {row for index, row in enumerate(old_rows) if index in old_indexes}
+            return frozenset(index for index, row in enumerate(_row_keys(self.parsed_file)) if row in ticked_rows)
+
+        self.options = self.options._replace(
+            overruled=new_indexes(self.options.overruled), over_capacity=new_indexes(self.options.over_capacity)
+        )
 
     async def refresh_preview(self, actor: Actor) -> None:
         """Plan and preview the requests in the background, and wait for the result unless a page can show progress.
@@ -100,7 +111,7 @@ class ImportJob(ListImport):
         If sending has begun, the remaining requests keep their planned rooms where possible.
         """
         earlier_preview = None if self.submission is None else self.submission.preview
-        self.actor, self.version, self.awaits_choices = actor, self.version + 1, False
+        self.actor, self.version = actor, self.version + 1
         self.planning_progress, self.submission, self.error = PlanningProgress(), None, None
         self.mismatches, self.refusal, self.error_code, self.was_outdated = [], None, None, False
         self._preview_ready.clear()
@@ -152,6 +163,13 @@ class ImportJob(ListImport):
             self.planning_progress = None
         self.refusal = None if self.submission is None else self.submission.move_refusal
         self.options, self.preview, self.submission, self.version = options, preview, None, self.version + 1
+
+
+def _row_keys(file: RequestImport) -> list[tuple[object, ...]]:
+    """Identify each request by its place in the file, because choosing a column can change its index and its id."""
+    return [
+        (request.line, request.room, *file.source_rows.get(request.transaction_id, ())) for request in file.requests
+    ]
 
 
 def actor_of(person: SignedInUser | None) -> Actor:

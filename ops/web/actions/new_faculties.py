@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection
 from uuid import uuid4
 
 from starlette.requests import Request
@@ -19,19 +19,10 @@ from projections.rooms.commands import ACCEPTED
 
 
 class UnknownFaculties:
-    """The unknown faculties of an uploaded file.
+    """The unknown faculties of an uploaded file. `error` says why the last attempt to add them failed."""
 
-    `read` parses the file with the given faculty names. `error` says why the last attempt to add them failed.
-    """
-
-    def __init__(
-        self,
-        config: ClusterConfig,
-        follower: LogFollower,
-        parsed_file: RequestImport,
-        read: Callable[[Mapping[int, str]], RequestImport],
-    ) -> None:
-        self._config, self._follower, self._parse_file = config, follower, read
+    def __init__(self, config: ClusterConfig, follower: LogFollower, parsed_file: RequestImport) -> None:
+        self._config, self._follower = config, follower
         self._unknown_names = parsed_file.unknown_faculties
         self.offer = plan_new_faculties(config, list(follower.history.faculties), self._unknown_names)
         self.error: str | None = None
@@ -53,8 +44,3 @@ class UnknownFaculties:
             elif isinstance(answer, Res) and answer.status != ACCEPTED:
                 self.error = answer.reason or answer.status
         return self.error is None
-
-    def reparse_file(self) -> tuple[RequestImport, UnknownFaculties | None]:
-        """Parse the file with the cluster's current faculties, and return those that are still unknown. Blocks."""
-        parsed_file = self._parse_file(self._config.faculty_names())
-        return parsed_file, UnknownFaculties(self._config, self._follower, parsed_file, self._parse_file) or None

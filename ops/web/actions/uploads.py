@@ -69,6 +69,15 @@ class FileReview(NamedTuple):
     all_sheets_form: Mapping[str, str]
     same_file_form: Mapping[str, str]
 
+    def for_preview(self, key: str) -> FileReview:
+        """Return the review whose forms and link name their preview, so that the next preview keeps its choices."""
+        fields = {"anterior": key, "pendientes": ""}
+        return self._replace(
+            columns_url=f"{self.columns_url.partition('?')[0]}?anterior={key}",
+            all_sheets_form=self.all_sheets_form and {**self.all_sheets_form, **fields},
+            same_file_form={**self.same_file_form, **fields},
+        )
+
     def warnings(self, language: str) -> Sequence[str]:
         """Return the translated notes that the user should see first."""
         sentences = diagnostics_in_words(

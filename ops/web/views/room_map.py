@@ -143,6 +143,12 @@ class RoomMapBuilder:
             (term_name for term_name, term in reversed(opened.items()) if term.closed_seq is None), configured_term
         )
 
+    @property
+    def preselected_term(self) -> str:
+        """The term that a page shows unless one is named: the default term or, once that has ended, a running term."""
+        calendar, today = self.calendar(self.default_term), time_zone.today()
+        return self.terms_for_date(today)[0] if calendar and calendar.last < today else self.default_term
+
     def terms_for_date(self, day: date) -> list[str]:
         """Return the terms that answer a question about a date: those that contain it, or else the default term.
 
@@ -152,15 +158,15 @@ class RoomMapBuilder:
             self.default_term
         ]
 
-    def term_for_times(self, times: str) -> str:
-        """Return the first open term that contains the dates of a search, or else the default term."""
+    def term_for_times(self, times: str, default: str) -> str:
+        """Return the first open term that contains the dates of a search, or else `default`."""
         opened = [
             term_name for term_name, term in reversed(self._follower.history.terms.items()) if term.closed_seq is None
         ]
-        for term in (self.default_term, *opened) if has_dated_meetings(times.strip()) else ():
+        for term in (default, *opened) if has_dated_meetings(times.strip()) else ():
             if parse_times_input(times, self.calendar(term), get_translations("en")).hours:
                 return term
-        return self.default_term
+        return default
 
     def catalog(self, term: str) -> Catalog:
         """Return a term's rooms; until it is opened, the configured ones."""
@@ -416,7 +422,9 @@ def _headline_from_counts(counts: Mapping[tuple[str, str], int], translate: Tran
 def room_map_for_request(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     params, translate = request.query_params, translations_for(request)
-    term = params["periodo"] if "periodo" in params else map_builder.term_for_times(params.get("cuando", ""))
+    term = params.get("periodo")
+    if term is None:
+        term = map_builder.term_for_times(params.get("cuando", ""), map_builder.preselected_term)
     try:
         return map_builder.get_room_map(
             term, hours=parse_times_input(params.get("cuando", ""), map_builder.calendar(term), translate).times
@@ -427,7 +435,7 @@ def room_map_for_request(request: Request, map_builder: RoomMapBuilder) -> RoomM
 
 def term_query_prefix(room_map: RoomMap, map_builder: RoomMapBuilder) -> str:
     """Return a query string prefix that selects the map's term, ready for more parameters."""
-    return "?" if room_map.term == map_builder.default_term else f"?{urlencode({'periodo': room_map.term})}&"
+    return "?" if room_map.term == map_builder.preselected_term else f"?{urlencode({'periodo': room_map.term})}&"
 
 
 def publish_history_update(hub: LiveUpdateHub, map_builder: RoomMapBuilder, change: HistoryUpdate) -> None:

@@ -48,6 +48,7 @@ from ops.services.terms.opening import (
 )
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import JSON, TABLE
+from ops.text.translations import get_translations
 from projections.rooms.queries.catalog_preview import CatalogPreview
 from projections.rooms.queries.requests import RequestLifecycle
 
@@ -111,8 +112,9 @@ def open_term(
     If the term is already open, its rooms are replaced. The file must then include every allocated room, except sample
     rooms, whose allocations are released and listed (in JSON, under `released`).
 
-    The command shows how the file is interpreted, as `aulario room check` does, and asks for confirmation. It also asks
-    if an allocated room seems to have been renamed; with --yes, use --renamed instead.
+    The command shows how the file is interpreted, as `aulario room check` does, which rooms change, and which classes
+    then lack seats or a required feature. It asks for confirmation, and also if an allocated room seems to have been
+    renamed; with --yes, use --renamed instead.
 
     Exit status 0 if the term has these rooms, 1 if the file has a problem or the servers refuse, 3 if no primary was
     reached or the outcome is unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
@@ -130,8 +132,12 @@ def open_term(
     if room_import.catalog is None:
         raise OperationError(f"{file}: {format_count(len(room_import.problems), 'problem')}; nothing was sent", REFUSED)
     rooms = TermRoomList(name, room_import.catalog, renamed)
-    effects = None if yes else _preview_on_local_log(rooms, cluster)
-    if effects is not None and effects.changes is not None:
+    effects = _preview_on_local_log(rooms, cluster)
+    if effects is not None and effects.changes is not None and not effects.changes.is_sample:
+        for kind, lines in effects.lines_by_kind.items():
+            heading = get_translations("en")(f"terms.{kind}", count=len(lines))
+            echo("\n  ".join([f"{heading}:", *map(printable_text, lines)]), err=output == JSON)
+    if effects is not None and effects.changes is not None and not yes:
         if effects.changes.is_sample and not keep_allocations:
             _print_requests_losing_rooms(effects.losing, output)
             keep_allocations = not effects.losing  # the user is about to agree to a change that releases nothing
@@ -164,7 +170,7 @@ def open_term(
 def _preview_on_local_log(rooms: TermRoomList, cluster: ClusterOptions) -> RoomListEffects | None:
     """Return None if no log is readable here; the servers then refuse ambiguous changes."""
     try:
-        return preview_room_list(local_log(cluster).current(), rooms)
+        return preview_room_list(local_log(cluster).current(), rooms, get_translations("en"))
     except (OperationError, LogError, PermissionError):
         return None
 

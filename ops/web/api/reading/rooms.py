@@ -99,7 +99,7 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
 def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
     """Return the term of the searched date that has the searched building, or else the current term."""
     if parameters.free_for is None:
-        return api.room_maps.term_for_times(parameters.free_at or "")
+        return api.room_maps.term_for_times(parameters.free_at or "", api.room_maps.default_term)
     for term_name in api.room_maps.terms_for_date(time_zone.today()):
         term = api.history.terms.get(term_name)
         buildings = {normalize_name(room.building) for room in term.catalog.single_rooms} if term else set()

@@ -42,8 +42,14 @@ def first_steps(
     is_published = history.is_published(term)
     if is_published and all(step.is_done for step in steps):
         return ()
-    is_done = is_published and history.rules(term) is not None
-    return [*steps, SetupStep("rules" if is_published else "publish", url_with_query(RULES_PATH, query), is_done)]
+    if not is_published:
+        return [*steps, SetupStep("publish", publishing_url(history, term), is_done=False)]
+    return [*steps, SetupStep("rules", url_with_query(RULES_PATH, query), history.rules(term) is not None)]
+
+
+def publishing_url(history: RequestHistory, term: str) -> str:
+    """Return the URL of the form that publishes a draft, or "" if the term is published."""
+    return "" if history.is_published(term) else url_with_query(RULES_PATH, {"periodo": term, "publicar": "1"})
 
 
 def has_courses(history: RequestHistory, term: str) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import Final
-from urllib.parse import urlencode
 from uuid import uuid4
 
 from starlette.datastructures import FormData
@@ -15,8 +14,10 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
+from ops.config.time_zone import configured_zone
 from ops.log.logged_settings import logged_settings_from_history
 from ops.services.errors import InvalidInput
+from ops.services.plans import CommandPlan
 from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
 from ops.services.terms.term_warnings import term_warnings
 from ops.services.terms.time_zone import list_zone_names, plan_time_zone
@@ -38,6 +39,7 @@ from ops.web.views.localization import blocking_request, refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.commands import ACCEPTED
 from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import InvalidCalendar, InvalidDates
 from projections.rooms.events import TermDated
@@ -78,6 +80,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             blocking=blocking,
             zone_error=zone_error,
             zone_names=list_zone_names(),
+            saved_zone=configured_zone(),
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
             effects=effects,
@@ -89,8 +92,18 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
     async def save_dates(request: Request) -> Response:
         term = require_term(request, map_builder)
         form, translate = await read_form(request), translations_for(request)
-        if "zona" in form:
-            return await save_time_zone(request, term, form)
+        zone, zone_plan = clean_text(str(form.get("zona", ""))), None
+        is_zone_only = "zona" in form and ("solo_zona" in form or "desde" not in form)
+        # An unedited zone is not saved again, because someone may have changed it since the form was shown.
+        if is_zone_only or zone not in ("", form.get("zona_antes")):
+            settings = logged_settings_from_history(follower.history)
+            try:
+                zone_plan = plan_time_zone(settings, signed_in_user(request).actor, zone)
+            except InvalidInput as error:
+                return await show_dates_form(request, form_values=form, zone_error=error.text(translate))
+        query = {"periodo": term, "volver": _booking_url(request), "zona": "1" if zone_plan else ""}
+        if zone_plan and is_zone_only:
+            return await save_zone(request, zone_plan, form) or RedirectResponse(url_with_query(PATH, query), 303)
         action, is_new_term = PageAction(request, "set term dates", term=term), term not in follower.history.terms
         plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
         try:  # The servers check this too, but explain it only in English.
@@ -107,24 +120,22 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         catalog = map_builder.catalog(term)
         if is_new_term and (failure := await start_as_draft(request, sender, follower.history, term, catalog)):
             return failure
-        if booking_url := _booking_url(request):
-            return RedirectResponse(booking_url, 303)
-        event = {"evento": answer.receipt.seq} if answer.receipt else {}
-        return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
+        if zone_plan and (failure := await save_zone(request, zone_plan, form, translate("time_zone.only_dates"))):
+            return failure
+        query |= {"evento": str(answer.receipt.seq) if answer.receipt else "", "hecho": "1"}
+        return RedirectResponse(_booking_url(request) or url_with_query(PATH, query), 303)
 
-    async def save_time_zone(request: Request, term: str, form: FormData) -> Response:
-        translate, settings = translations_for(request), logged_settings_from_history(follower.history)
-        try:
-            plan = plan_time_zone(settings, signed_in_user(request).actor, clean_text(str(form["zona"])))
-        except InvalidInput as error:
-            return await show_dates_form(request, form_values=form, zone_error=error.text(translate))
+    async def save_zone(
+        request: Request, plan: CommandPlan[TimeZoneChosen], form: FormData, note: str = ""
+    ) -> Response | None:
+        """Save the time zone. If that fails, return the form with the note and the reason."""
+        translate = translations_for(request)
         action = PageAction(request, "chose the time zone", zone=plan.command.zone)
         answer = await action.send(sender, DirectoryRequest(str(uuid4()), plan.command), plan.role)
         if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
             problem = translate("terms.unknown") if answer is None else refusal_in_words(answer, translate)
-            return await show_dates_form(request, form_values=form, zone_error=problem)
-        query = {"periodo": term, "volver": _booking_url(request), "zona": "1"}
-        return RedirectResponse(url_with_query(PATH, query), 303)
+            return await show_dates_form(request, form_values=form, zone_error=f"{note} {problem}".strip())
+        return None
 
     return [
         PageRoute(PATH, show_dates_form, Access.OPERATORS),
@@ -134,7 +145,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
 
 def require_term(request: Request, map_builder: RoomMapBuilder) -> str:
     """Return the term in the query string. Raises a 404 unless it exists."""
-    term = request.query_params.get("periodo", map_builder.default_term)
+    default = map_builder.default_term if request.method == "POST" else map_builder.preselected_term
+    term = request.query_params.get("periodo", default)
     if not map_builder.has_term(term):
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     return term

@@ -74,6 +74,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         values = _form_values(rules, translations_for(request))
         values["shown_status"] = status_of(history.rules(term))
         values["status"] = values["shown_status"] if term in history.terms else "draft"  # saving creates the term
+        if "publicar" in request.query_params and not history.is_published(term):
+            values["status"] = status_of(rules._replace(published=True))
         return render_form(request, term, values, {})
 
     async def save_rules(request: Request) -> Response:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import Final, NamedTuple
+from urllib.parse import parse_qs
 from uuid import uuid4
 
 from starlette.concurrency import run_in_threadpool
@@ -56,7 +57,6 @@ from projections.rooms.queries.catalog_preview import requests_losing_rooms
 from projections.rooms.queries.room_status import CLOSED, SHARED, STATES, TAKEN
 
 PATH: Final = "/periodos"
-SHOWN_CHANGES: Final = 12
 SEPARATOR: Final = "\t"
 """Separates a room's old and new id in a form field. Ids cannot contain it."""
 
@@ -75,6 +75,7 @@ class CatalogUpload(NamedTuple):
     """An uploaded room list for a term. `transaction_id` identifies the command that opens the term with it.
 
     `is_new_term` describes the time of the upload, so that it still holds when the command is retried.
+    `earlier_form` has the fields of the previous preview, if the file was read again (see columns.js).
     """
 
     term: str
@@ -83,6 +84,7 @@ class CatalogUpload(NamedTuple):
     transaction_id: str
     review: FileReview
     is_new_term: bool
+    earlier_form: dict[str, list[str]]
 
 
 def build_routes(
@@ -97,7 +99,7 @@ def build_routes(
     chooser = ColumnChooser(ROOM_FILES)
 
     async def show_terms_page(request: Request, status: int = 200, **extra_context: object) -> Response:
-        linked_term = request.query_params.get("periodo", "")
+        linked_term = request.query_params.get("periodo") or map_builder.preselected_term
         context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
         person, files = current_user(request), await downloadable_files(request, store)
         context["imports"] = import_rows_by_term(follower.history, files, person, translations_for(request))
@@ -148,7 +150,8 @@ def build_routes(
             error = f"{file.name}: {import_error_in_words(invalid, translate)}"
             return chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
         review = chooser.store_for_review(file, room_import)
-        upload = CatalogUpload(term, file.name, room_import, str(uuid4()), review, term not in follower.history.terms)
+        is_new_term, earlier_form = term not in follower.history.terms, parse_qs(str(form.get("pendientes", "")))
+        upload = CatalogUpload(term, file.name, room_import, str(uuid4()), review, is_new_term, earlier_form)
         row_count = len(room_import.rooms) + len(room_import.problems)
         key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
         return RedirectResponse(f"{PATH}/lista/{key}{'?sin_reglas=1' if 'sin_reglas' in form else ''}", 303)
@@ -158,10 +161,10 @@ def build_routes(
         if upload is None:
             raise HTTPException(404, translate("lists.gone"))
         history, room_import = follower.history, upload.room_import
-        old_rooms = history.terms[upload.term].catalog.current_rooms if upload.term in history.terms else ()
-        effects, losing = RoomListEffects(None, ())
+        effects, losing, changes = RoomListEffects(None, (), {})
         if room_import.catalog is not None:
-            effects, losing = preview_room_list(history, TermRoomList(upload.term, room_import.catalog))
+            rooms = TermRoomList(upload.term, room_import.catalog)
+            effects, losing, changes = preview_room_list(history, rooms, translate)
         source = "" if upload.term in history.terms else find_source_term(history)
         rules, catalog = history.rules(source or upload.term), room_import.catalog
         if rules and catalog and effects:
@@ -178,9 +181,7 @@ def build_routes(
             effects=effects,
             seq=history.seq,
             losing=losing,
-            changes=_summarize_room_changes(old_rooms, room_import.rooms, effects.renamed if effects else {})
-            if old_rooms
-            else (),
+            changes=changes,
             notes=diagnostics_in_words(room_import.notes, translate),
             problems=diagnostics_in_words(room_import.problems, translate),
             is_operator=operator_principal(current_user(request)) is not None,
@@ -285,26 +286,4 @@ def _building_rows(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, 
     return [
         (name, count["classroom"], count["lab"], count["joined"], TO.join(map(str, sorted({min(sizes), max(sizes)}))))
         for (name, count), sizes in zip(counts.items(), seats.values(), strict=True)
-    ]
-
-
-def _summarize_room_changes(
-    old_rooms: Iterable[Room], new_rooms: Iterable[Room], names: Mapping[str, str]
-) -> Sequence[tuple[str, int, str]]:
-    """Summarize the renamed, new, missing and changed rooms as (category, count, first ids).
-
-    `names` maps old room ids to new ones.
-    """
-    old = {names.get(room.id, room.id): room._replace(id=names.get(room.id, room.id)) for room in old_rooms}
-    new = {room.id: room for room in new_rooms}
-    kinds: Mapping[str, Sequence[str]] = {
-        "renamed": [f"{old_id} → {new_id}" for old_id, new_id in names.items()],
-        "new": [name for name in new if name not in old],
-        "missing": [name for name in old if name not in new],
-        "changed": [name for name in new if name in old and new[name] != old[name]],
-    }
-    return [
-        (kind, len(names), ", ".join(names[:SHOWN_CHANGES]) + ("…" if len(names) > SHOWN_CHANGES else ""))
-        for kind, names in kinds.items()
-        if names
     ]

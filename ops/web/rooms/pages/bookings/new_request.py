@@ -121,6 +121,7 @@ def build_routes(
         if not params.get("id"):
             return _redirect(PATH, dict(params) | {"id": str(uuid4())})
         values = _read_form_values(params)
+        values["periodo"] = values["periodo"] or map_builder.preselected_term
         term = selected_term(values)
         terms = [
             name

@@ -85,7 +85,9 @@ class ColumnChooser:
         """Return the route of the page to which previews link."""
 
         async def show_column_page(request: Request) -> Response:
-            return self._render_page(request, self._require_stored_file(request, request.path_params["key"]))
+            file = self._require_stored_file(request, request.path_params["key"])
+            choices = {name: request.query_params.get(name, "") for name in ("anterior", "pendientes")}
+            return self._render_page(request, file._replace(options={**file.options, **choices}))
 
         return PageRoute(self._file_kind.path + "/{key}/columnas", show_column_page, Access.STAFF)
 

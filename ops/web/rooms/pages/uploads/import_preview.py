@@ -87,13 +87,8 @@ class ImportView:
         person: SignedInUser | None,
         translate: Translations,
     ) -> None:
-        self._import_job, self._follower, self._rooms, self._person, self._translate = (
-            job,
-            follower,
-            rooms,
-            person,
-            translate,
-        )
+        self._import_job, self._follower, self._rooms = job, follower, rooms
+        self._person, self._translate = person, translate
         self._faculties = config.faculty_names()
         self._report = report = ImportReport(job.parsed_file, job.preview, translate, job.submission)
         self._row_indexes = {id(result): index for index, result in enumerate(report.rows)}
@@ -125,7 +120,9 @@ class ImportView:
                 for row in (preview.missing if preview else ())
             ),
             "send_label": self._describe_sending(pending),
-            "file_choices": list(self._describe_file_choices()),
+            "kept_room_count": self._count_kept_rooms(),
+            "classes": self._describe_combinable_groups(clashing=False),
+            "clashes": self._describe_combinable_groups(clashing=True),
             "halted": self._why_halted(),
             "differing": list(self._describe_mismatches()),
             "row_notes": list(self._row_notes()),
@@ -156,17 +153,15 @@ class ImportView:
             return translate("imports.book" if booked else "imports.change_sections", count=booked or changed)
         return translate("wishes.send", count=pending)
 
-    def _describe_file_choices(self) -> Iterator[str]:
-        parsed_file, translate = self._import_job.parsed_file, self._translate
-        if parsed_file.keeps_rooms:
-            rows = zip(parsed_file.requests, self._report.rows, strict=True)
-            named_rooms = [(parsed_file.room_choices.get(request.transaction_id), row) for request, row in rows]
-            kept = sum(set(rooms) <= set(row.rooms) and not row.room_problem for rooms, row in named_rooms if rooms)
-            yield translate("imports.kept_rooms", count=kept)
-        elif parsed_file.named_room_count:
-            yield translate("imports.ignored_rooms")
-        if parsed_file.combinable_groups(clashing=False):
-            yield translate("cross_listed.separate")
+    def _count_kept_rooms(self) -> int:
+        parsed_file = self._import_job.parsed_file
+        rows = zip(parsed_file.requests, self._report.rows, strict=True)
+        named_rooms = [(parsed_file.room_choices.get(request.transaction_id), row) for request, row in rows]
+        return sum(set(rooms) <= set(row.rooms) and not row.room_problem for rooms, row in named_rooms if rooms)
+
+    def _describe_combinable_groups(self, *, clashing: bool) -> list[str]:
+        file = self._import_job.uncombined_file or self._import_job.parsed_file
+        return [cross_listing_in_words(group, self._translate) for group in file.combinable_groups(clashing=clashing)]
 
     def _row_groups(self) -> dict[str, RowGroup]:
         rows = self._report.results_by_kind

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import threading
 from calendar import SATURDAY
-from collections.abc import Mapping, Sequence
-from datetime import date, timedelta
+from collections.abc import Sequence
+from datetime import timedelta
 from functools import partial
 from pathlib import Path
 from typing import Final
+from urllib.parse import parse_qsl
 
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData
@@ -30,35 +31,37 @@ from ops.services.imports.errors import ImportRefused
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.permissions import may_change_bookings, requestable_faculties, require_permission
 from ops.services.imports.term_for_import import sections_corrected_since_preview
-from ops.text.row_changes import cross_listing_in_words
 from ops.web.actions.commands import CommandSender, operator_principal, sender_for_user
 from ops.web.actions.followed_log import FollowedLog
 from ops.web.actions.import_archive import FileStore, ImportFile
-from ops.web.actions.imports import ImportJob, actor_of
+from ops.web.actions.imports import FileChoices, ImportJob, actor_of
 from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
 from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.administration.first_steps import publishing_url
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
+from ops.web.views.date_fields import parse_date_or_none
 from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.links import day_url
 from ops.web.views.localization import import_error_in_words
 from ops.web.views.room_map import RoomMapBuilder
-from projections.rooms.planning.preview import (
-    ImportOptions,
-)
+from projections.rooms.planning.preview import ImportOptions
 from projections.rooms.queries.overview import nearest_day
 
 PATH: Final = "/pedir/lista"
 
 SENDING_PATIENCE_S: Final = 0.5
 """How long a request waits for the sending, so that a short list shows its results before the page's next refresh."""
+
+_PREVIEW_FIELDS: Final = {"planear", "cambios", "sobrecupo", "conflictos", "faltantes", "elegidas"}
+"""The buttons that ask for a new preview, even if no choice has changed."""
 
 
 def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedInUser | None) -> Sequence[str]:
@@ -102,7 +105,7 @@ class _ImportPages:
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
     async def show_upload_form(self, request: Request, status: int = 200, **values: object) -> Response:
-        term = request.query_params.get("periodo", self._map_builder.default_term)
+        term = request.query_params.get("periodo", self._map_builder.preselected_term)
         values = {
             "error": None,
             "columns": None,
@@ -124,17 +127,17 @@ class _ImportPages:
             **values,
         )
 
-    async def handle_upload(self, request: Request) -> Response:
+    async def handle_upload(self, request: Request, fields: FormData | None = None) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
         faculties = self._config.faculty_names()
-        fields, translate = await read_form(request, accepts_file=True), translations_for(request)
+        fields, translate = fields or await read_form(request, accepts_file=True), translations_for(request)
         file = await self.chooser.read_uploaded_file(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
         term = term if self._map_builder.has_term(term) else self._map_builder.default_term
         if file is None:
-            return await self.show_upload_form(request, 400, error=translate("lists.no_file"))
+            return await self.show_upload_form(request, 400, error=translate("lists.no_file"), term=term)
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
-        first_day, apart = _parse_optional_date(str(fields.get("desde", ""))), "aparte" in fields
+        first_day, apart = parse_date_or_none(str(fields.get("desde", ""))), "aparte" in fields
         list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
@@ -154,8 +157,7 @@ class _ImportPages:
                 else:
                     raise
                 answer_error = import_error_in_words(error, translate)
-                read = partial(read, answers=file.answers)
-                parsed_file = await run_in_threadpool(read, faculties)
+                parsed_file = await run_in_threadpool(read, faculties, answers=file.answers)
         except InvalidImportFile as error:
             return self.chooser.render_correctable_error(request, file, error) or await self.show_upload_form(
                 request,
@@ -181,76 +183,52 @@ class _ImportPages:
             ImportOptions(again=True, replaces=None, list_name=list_name),
             whole_term="todo" in fields,
             name=file.name,
+            file_as_read=parsed_file,
             review=self.chooser.store_for_review(file, parsed_file),
             answer_error=answer_error,
             file=ImportFile(file.data, options),
         )
         if parsed_file.unknown_faculties:
-            job.unknown_faculties = await run_in_threadpool(
-                UnknownFaculties, self._config, self._follower, parsed_file, read
-            )
-        return await self._start_preview(request, job)
+            job.unknown_faculties = await run_in_threadpool(UnknownFaculties, self._config, self._follower, parsed_file)
+        return await self._start_preview(request, job, fields)
 
-    async def _start_preview(self, request: Request, job: ImportJob) -> Response:
+    async def _start_preview(self, request: Request, job: ImportJob, form: FormData) -> Response:
+        """Redirect to a job's first preview, which keeps the choices of the preview that posted `form`."""
         parsed_file = job.parsed_file
         row_count = len(parsed_file.requests) + len(parsed_file.skipped_rows) + len(parsed_file.problems)
         memory_bytes = estimate_parsed_bytes(job.file.data if job.file else b"", row_count)
         person = current_user(request)
-        # An operator who has just added faculties may act for them only from the next request on.
-        may_send = operator_principal(person) is not None or not _forbidden_faculties(job, self._config, person)
-        if job.has_file_choices and may_send and not parsed_file.problems:
-            job.awaits_choices = True
-        elif parsed_file.requests and not parsed_file.problems:
+        if earlier := self._uploads.get(str(form.get("anterior"))):
+            # Ticked rows are indexes into the earlier file, until `apply_file_choices` replaces that file.
+            job.parsed_file, job.options, job.file_choices = earlier.parsed_file, earlier.options, earlier.file_choices
+            unapplied_choices = FormData([*parse_qsl(str(form.get("pendientes", "")))])  # see columns.js
+            if unapplied_choices.get("vista") == str(earlier.version):
+                job.options = _read_options(job.options, unapplied_choices, person)
+                job.file_choices = _read_file_choices(job.file_choices, unapplied_choices)
+        await run_in_threadpool(job.apply_file_choices)
+        if parsed_file.requests and not parsed_file.problems:
             await job.refresh_preview(actor_of(person))
-        return RedirectResponse(f"{PATH}/{self._uploads.store(job, memory_bytes)}", 303)
+        key = self._uploads.store(job, memory_bytes)
+        job.review = job.review and job.review.for_preview(key)
+        return RedirectResponse(f"{PATH}/{key}", 303)
 
     async def add_faculties(self, request: Request) -> Response:
         """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
         key = request.path_params["key"]
         job = self._uploads.get(key)
-        if job is None or job.unknown_faculties is None:
+        if job is None or job.unknown_faculties is None or job.review is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
-        confirmed_names = list(map(str, (await read_form(request)).getlist("confirmada")))
+        fields = await read_form(request)
+        confirmed_names = list(map(str, fields.getlist("confirmada")))
         if not await job.unknown_faculties.add_offered_faculties(request, self._command_sender, confirmed_names):
             return RedirectResponse(f"{PATH}/{key}", 303)
-        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown_faculties.reparse_file)
-        review = job.review and job.review._replace(notes=parsed_file.notes)
-        new_job = ImportJob(
-            job.log,
-            self._config,
-            job.actor,
-            job.term,
-            parsed_file,
-            job.options,
-            job.whole_term,
-            name=job.name,
-            review=review,
-            unknown_faculties=unknown_faculties,
-            file=job.file,
-        )
-        return await self._start_preview(request, new_job)
+        same_file_form = {**job.review.same_file_form, "pendientes": str(fields.get("pendientes", ""))}
+        return await self.handle_upload(request, FormData(same_file_form))
 
     async def show_preview(self, request: Request) -> Response:
         job, person = self._uploads.get(request.path_params["key"]), current_user(request)
         if job is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
-        if job.unknown_faculties and not job.parsed_file.requests:
-            return render_template(
-                request, "rooms/unknown_faculties.html", job=job, is_operator=operator_principal(person) is not None
-            )
-        if job.awaits_choices or ("elegir" in request.query_params and job.has_file_choices and not job.submission):
-            file = job.file_as_read or job.parsed_file
-            # A clash on one of a section's days shows only once the sections are divided by room.
-            by_room = await run_in_threadpool(file.with_named_rooms) if job.awaits_choices or job.keeps_rooms else file
-            in_words = partial(cross_listing_in_words, translate=translations_for(request))
-            return render_template(
-                request,
-                "rooms/import_choices.html",
-                job=job,
-                file=file,
-                classes=list(map(in_words, file.combinable_groups(clashing=False))),
-                clashes=list(map(in_words, by_room.combinable_groups(clashing=True))),
-            )
         if not job.parsed_file.has_hours:
             await job.wait_for_preview()
         if job.preview and not job.preview.rows_to_send and not _forbidden_faculties(job, self._config, person):
@@ -278,6 +256,7 @@ class _ImportPages:
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             **view.values(),
             schedule_url=self._schedule_url(job.term),
+            publishing_url=publishing_url(self._follower.history, job.term),
         )
 
     def _schedule_url(self, term: str) -> str:
@@ -307,18 +286,24 @@ class _ImportPages:
             return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
         is_interrupted |= job.error_code is not None  # it can continue only as a new import
-        if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person)):
+        # A script that ignores the preview has not seen its ticked boxes, so it gets the command's defaults.
+        is_unseen = job.version == 1 and job.has_file_choices and "vista" not in fields
+        if is_interrupted or (job.submission is None and _apply_preview_form_choices(job, fields, person, is_unseen)):
             await job.refresh_preview(person.actor)
-        elif (job.submission is None or job.error is not None) and job.exceeded_limit is None:
-            await self._send_unless_outdated(request, job, person)
+        elif job.submission is None or job.error is not None:
+            await self._send_unless_outdated(request, job, person, is_unseen)
         return RedirectResponse(request.url.path, 303)
 
-    async def _send_unless_outdated(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
-        if job.awaits_choices:  # a script may send without the page's questions
+    async def _send_unless_outdated(
+        self, request: Request, job: ImportJob, person: SignedInUser, is_unseen: bool
+    ) -> None:
+        if is_unseen and job.submission is None:
             await job.refresh_preview(person.actor)
             await job.wait_for_preview()
-            if job.planning_progress is not None or job.submission is not None or job.exceeded_limit is not None:
+            if job.planning_progress is not None or job.submission is not None:
                 return
+        if job.exceeded_limit is not None:
+            return
         if self._is_preview_outdated(job, person):
             await job.refresh_preview(person.actor)
             job.was_outdated = True
@@ -355,54 +340,49 @@ class _ImportPages:
         await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
 
 
-def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bool:
-    """Apply the choices of a form on the preview. Return whether it had any, so that a new preview is needed."""
-    options = job.options
-    if "planear" in fields:
-        job.options = _read_plan_options(options, fields, person)
-    elif choice := fields.get("cambios"):
-        replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
-        job.options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
-    elif "sobrecupo" in fields or ("casillas" in fields and _ticked_rows(fields, "conserva") != options.over_capacity):
-        # These boxes belong to the form that sends, so that a tick is previewed and never silently ignored.
-        if person.operator is None:
-            raise HTTPException(403)
-        job.options = options._replace(over_capacity=_ticked_rows(fields, "conserva"))
-    elif "conflictos" in fields or "faltantes" in fields:
-        releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
-        job.options = options._replace(overruled=_ticked_rows(fields, "gana"), releases_missing=releases)
-    elif "elegidas" in fields or "juntos" in fields or "aulas" in fields:
-        # A browser omits an empty checkbox, so `elegidas` says that the form had them all.
-        if "elegidas" in fields or "juntos" in fields:
-            job.combines_sections = fields.get("juntos") == "1"
-            job.combines_clashes = "choques" in fields if "elegidas" in fields else job.combines_sections
-        if "elegidas" in fields or "aulas" in fields:
-            job.keeps_rooms = fields.get("aulas") == "conservar"
+def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: SignedInUser, is_unseen: bool) -> bool:
+    """Apply the choices of the preview's form, and return whether the user must see a new preview before sending."""
+    old_options, old_choices = job.options, FileChoices() if is_unseen else job.file_choices
+    job.options, choices = _read_options(old_options, fields, person), _read_file_choices(old_choices, fields)
+    if choices != job.file_choices:
+        job.file_choices = choices
         job.apply_file_choices()
-    else:
-        return False
-    return True
+    buttons = _PREVIEW_FIELDS if "completo" in fields else {*_PREVIEW_FIELDS, "juntos", "aulas"}
+    return (job.options, choices) != (old_options, old_choices) or not buttons.isdisjoint(fields)
+
+
+def _has_boxes(fields: FormData, *buttons: str) -> bool:
+    """Return whether an absent checkbox is unticked. The page posts all boxes; a script posts those of one button."""
+    return any(name in fields for name in ("completo", *buttons))
+
+
+def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser | None) -> ImportOptions:
+    if operator_principal(person) is None and any(name in fields for name in ("mover", "conserva", "sobrecupo")):
+        raise HTTPException(403)
+    if _has_boxes(fields, "planear"):
+        options = options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
+    if _has_boxes(fields, "sobrecupo", "casillas"):
+        options = options._replace(over_capacity=_ticked_rows(fields, "conserva"))
+    if _has_boxes(fields, "conflictos", "faltantes"):
+        releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
+        options = options._replace(overruled=_ticked_rows(fields, "gana"), releases_missing=releases)
+    if choice := fields.get("cambios"):
+        replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
+        options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
+    return options
+
+
+def _read_file_choices(choices: FileChoices, fields: FormData) -> FileChoices:
+    keeps_rooms, combines = fields.get("aulas") == "conservar", fields.get("juntos") == "1"
+    if _has_boxes(fields, "elegidas"):
+        return FileChoices(keeps_rooms, combines, "choques" in fields)
+    if "juntos" in fields:
+        choices = choices._replace(combines_sections=combines, combines_clashes=combines)
+    return choices._replace(keeps_rooms=keeps_rooms) if "aulas" in fields else choices
 
 
 def _ticked_rows(fields: FormData, name: str) -> frozenset[int]:
     return frozenset(int(index) for index in map(str, fields.getlist(name)) if index.isdecimal() and len(index) < 10)
-
-
-def _parse_optional_date(text: str) -> date | None:
-    """Parse an ISO date, returning None if it is empty or invalid."""
-    try:
-        return date.fromisoformat(text)
-    except ValueError:
-        return None
-
-
-def _read_plan_options(
-    options: ImportOptions, fields: Mapping[str, object], person: SignedInUser | None
-) -> ImportOptions:
-    """Apply a form's checkboxes for planning. Only operators may move allocations."""
-    if "mover" in fields and operator_principal(person) is None:
-        raise HTTPException(403)
-    return options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
 
 
 def _send_import_job(job: ImportJob, submission: BulkSubmission, store: FileStore) -> None:
