@@ -166,8 +166,6 @@ def preview_list_with_rooms(browse, term, *principals, language="en"):
     rows = f"Faculty,Course,Students,Hours,Room\n1,Art,49,Tu 10-12,{term}-1\n1,Law,50,We 10-12,{term}-1\n"
     page.upload("#archivo", Upload("list.csv", rows.encode()))
     page.submit()
-    if page.count("[name=aulas]") and page.count("button.main"):  # the question whether to keep the rooms
-        page.submit()
     return page
 
 

@@ -47,7 +47,7 @@ def test_choosing_columns_keeps_the_answers(browse):
     send(page, "Reservar aula para 4 grupos")
 
 
-def test_ticked_row_stays_ticked_when_an_earlier_row_is_skipped(site, browse):
+def test_ticked_row_stays_ticked_when_an_earlier_row_is_skipped(browse):
     page = browse("/pedir/lista")
     preview(page, COURSES)
     page.check("[name=conserva]")
@@ -55,7 +55,7 @@ def test_ticked_row_stays_ticked_when_an_earlier_row_is_skipped(site, browse):
     page.select("#valor-1-2", "omitir la fila")
     page.click(READ)
     send(page, "Reservar aula para 2 grupos")
-    assert "A-1" in page.find("#new tr", "Cine").text()
+    assert "50 estudiantes, 40 puestos" in browse("/hoy").text("#over_capacity")
 
 
 @pytest.mark.parametrize("control", ["button.main", "#values .acts button", 'main a[href*="/columnas"]'])
