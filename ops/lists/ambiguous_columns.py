@@ -11,12 +11,16 @@ from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.request_rows import ACCOUNTS, CRN, PROGRAM, SECTIONS, WEEKS
 from ops.lists.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
 from ops.lists.tables.columns import (
+    ADDED,
     DAYS,
     FACULTY,
     FROM,
     HOURS,
     IGNORED,
+    LABELS_WORDS,
     SEATS,
+    SEATS_WORDS,
+    SUGGESTED,
     UNTIL,
     Column,
     cell_at,
@@ -38,6 +42,7 @@ _COLLEGE_TITLES: Final = frozenset(("college", "coll", "coll code", "college cod
 _ID_TITLES: Final = frozenset(("#", "id", "no", "n", "nr", "num", "numero", "item"))
 _PLACE_WORDS: Final = word_set("hall venue location")
 _ROOM_WORDS: Final = _PLACE_WORDS | word_set("room rooms classroom aula salon sala raum salle")
+_ROOM_FACTS: Final = word_set(f"{SEATS_WORDS} {LABELS_WORDS} date data fecha dia hora tipo type")
 _BUILDING_WORDS: Final = word_set("building bldg edificio predio gebaude campus sede")
 _MEETING_WORDS: Final = (
     _ROOM_WORDS
@@ -116,9 +121,9 @@ def choose_faculty_column(
     index = table.column_index(FACULTY)
     if index is not None and (has_faculty_names(index) or (has_default and not _filled_cells(table, index))):
         return table
-    is_explicit = is_explicit or index in table.chosen_indexes
+    is_explicit = is_explicit or index in table.fixed_roles
     if not is_explicit and not has_default:
-        colleges = [other for other in _ignored_columns(table, _COLLEGE_TITLES) if other not in table.chosen_indexes]
+        colleges = [other for other in _ignored_columns(table, _COLLEGE_TITLES) if other not in table.fixed_roles]
         colleges.sort(key=has_faculty_names, reverse=True)
         has_sheets = any(faculties.find_id(sheet) is not None for sheet in {row.sheet or "" for row in table.rows})
         if colleges and (index is not None or not has_sheets):
@@ -137,15 +142,10 @@ def id_columns(table: DetectedTable) -> Sequence[int]:
     return _ignored_columns(table, _ID_TITLES)
 
 
-def room_columns(table: DetectedTable) -> Sequence[int]:
-    """Return the ignored columns that name the room in which a row's meeting was held."""
-    return [
-        index
-        for index in table.column_indexes(IGNORED)
-        if (words := words_in(table.columns[index].title))
-        and words[-1] in _ROOM_WORDS
-        and words[0] not in ("tipo", "type")
-    ]
+def is_room_title(title: str) -> bool:
+    """Return whether a title ends in a word for a room, and is no fact about one, such as `Capacidad del salón`."""
+    words = words_in(title)
+    return bool(words) and words[-1] in _ROOM_WORDS and _ROOM_FACTS.isdisjoint(words)
 
 
 def is_place_title(title: str) -> bool:
@@ -153,16 +153,11 @@ def is_place_title(title: str) -> bool:
     return not _PLACE_WORDS.isdisjoint(words_in(title))
 
 
-def building_columns(table: DetectedTable) -> Sequence[int]:
-    """Return the ignored columns that name a room's building or campus."""
-    return [
-        index
-        for index in table.column_indexes(IGNORED)
-        if not _BUILDING_WORDS.isdisjoint(words_in(table.columns[index].title))
-    ]
+def is_building_title(title: str) -> bool:
+    return not _BUILDING_WORDS.isdisjoint(words_in(title))
 
 
-def descriptive_columns(table: DetectedTable) -> Sequence[int]:
+def descriptive_columns(table: DetectedTable, *, includes_added: bool = False) -> Sequence[int]:
     """Return the ignored columns that can tell rows apart: all except those that merely number the rows."""
     ids = id_columns(table)
     rows = [row for row in table.rows if row.sheet == table.rows[0].sheet]  # each sheet may count from 1
@@ -170,6 +165,7 @@ def descriptive_columns(table: DetectedTable) -> Sequence[int]:
         index
         for index in table.column_indexes(IGNORED)
         if not ((index in ids or not table.columns[index].title) and has_row_numbers(rows, index, instead=()))
+        and (includes_added or table.fixed_roles.get(index) != SUGGESTED + ADDED)
     ]
 
 
@@ -177,7 +173,7 @@ def possible_course_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that might identify a course."""
     return [
         index
-        for index in descriptive_columns(table)
+        for index in descriptive_columns(table, includes_added=True)
         if _MEETING_WORDS.isdisjoint(words_in(title := table.columns[index].title))
         and field_for_title(title, SECTIONS) not in (WEEKS, HOURS, FROM, UNTIL, SEATS)
         and index not in table.extra_column_indexes(ACCOUNTS)

@@ -51,6 +51,7 @@ class ListOptions:
 
     by_room: Keep apart the meetings that a section has in different rooms.
     roles: As in `find_table`.
+    earlier_tables: The `identifying_roles` of the tables with which its rows may have been booked.
     stated_fields: What the list states through meanings that it no longer has. See `ImportedRequest.stated`.
     """
 
@@ -69,3 +70,4 @@ class ListOptions:
     kept_meanings: Sequence[ValueMeaning] = ()
     roles: Mapping[str, str] = field(default_factory=dict)
     stated_fields: frozenset[str] = frozenset()
+    earlier_tables: Sequence[tuple[tuple[str, str], ...]] = ()

@@ -7,6 +7,7 @@ from typing import Final
 
 from ops.lists.ambiguous_columns import choose_faculty_column, detect_course_number_columns
 from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
+from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import detect_time_columns
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
@@ -64,7 +65,7 @@ def describe_refusal(error: InvalidImportFile, source: DecodedFile, options: Lis
     if not is_explicit:
         lacks_ends = not table.column_indexes(UNTIL)
         table = detect_extra_columns(detect_course_number_columns(table), has_hours=True, lacks_ends=lacks_ends)
-    add_column_table(error, source, sheet, table, needed_roles)
+    add_column_table(error, source, sheet, suggest_status_columns(table), needed_roles)
     return error
 
 

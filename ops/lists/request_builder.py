@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from functools import cached_property, lru_cache
 from typing import Final
 
-from ops.lists.ambiguous_columns import is_place_title
+from ops.lists.ambiguous_columns import is_building_title, is_place_title
 from ops.lists.courses.accounts import AccountsReader
-from ops.lists.courses.cross_listing import cross_listing_columns
 from ops.lists.courses.details import DetailsReader
 from ops.lists.courses.enrollments import Enrollments
+from ops.lists.courses.extra_columns import extra_field_for_title
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.sections import is_room_name
 from ops.lists.files.diagnostics import Diagnostics
@@ -20,6 +20,7 @@ from ops.lists.request_rows import (
     ACCOUNTS,
     CLASSROOMS,
     CRN,
+    CROSS_LISTING,
     GROUP,
     LABS,
     NEEDS,
@@ -69,13 +70,15 @@ class RequestBuilder:
             index
             for index in table.extra_column_indexes(BUILDING)
             if any(map(rooms.has_building, table.distinct_cells(index)))
-            or not is_place_title(table.columns[index].title)
+            or extra_field_for_title(title := table.columns[index].title) == BUILDING
+            or (index in table.chosen_indexes and not is_place_title(title))
+            or not (is_place_title(title) or is_building_title(title))
         ]
         self.unknown_room_cells = set[str]()
         self._unknown_room = cache_by_cells([*self._building_columns, *self._room_columns], self._find_unknown_room)
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
         stated |= {f"details.{name}" for name in self._details_reader.names}
-        if cross_listing_columns(table):
+        if table.extra_column_indexes(CROSS_LISTING):
             stated.add("cross_listing")
         stated |= options.stated_fields | fields_stated_by(table.meanings.all() if table.meanings else ())
         self._stated_fields = frozenset(stated | {"dates"} if has_dates else stated)

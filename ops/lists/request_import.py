@@ -65,6 +65,7 @@ class RequestImport:
     skipped_faculty_ids: frozenset[int | None] = frozenset()
     answer_notes: Sequence[Diagnostic] = ()
     answers_to_save: ImportAnswersSaved | None = None
+    roles_to_keep: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:

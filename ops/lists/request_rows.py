@@ -45,6 +45,7 @@ from projections.rooms.domain.requirements import Requirements
 
 PROGRAM, CODE, CLASSROOMS, LABS, NEEDS, PREFERENCES = "program", "code", "classrooms", "labs", "needs", "wishes"
 GROUP, SHIFT = "group", "shift"
+NAME_ROLES: Final = (PROGRAM, CODE, GROUP)
 WEEKS, DATES = "weeks", "dates"
 CRN: Final = "crn"
 """A section's registration number. It decides which rows belong together, but is not part of the request."""
@@ -61,7 +62,8 @@ DETAIL_PREFIX: Final = "detail:"
 
 DETAIL_FIELDS: Final = (TITLE, INSTRUCTOR, CONTACT, NOTE, DETAIL)
 ROW_ID, DURATION, ACCOUNTS = "id", "duration", "accounts"
-EXTRA_FIELDS: Final = (*DETAIL_FIELDS, ACCOUNTS, ROOM, BUILDING, ROW_ID, DURATION)
+CROSS_LISTING, STATUS, SKIP_FLAG = "cross_listing", "status", "skip_flag"
+EXTRA_FIELDS: Final = (*DETAIL_FIELDS, ACCOUNTS, ROOM, BUILDING, ROW_ID, DURATION, CROSS_LISTING, STATUS, SKIP_FLAG)
 """The fields that do not identify a request. See `extra_columns`."""
 
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")

@@ -13,6 +13,7 @@ from ops.lists.ambiguous_columns import (
     find_days_column_without_times,
 )
 from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
+from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import find_section_table
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
@@ -80,7 +81,7 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
         lacks_ends = times_parser is not None and times_parser.lacks_ends
         table = detect_extra_columns(table, has_hours=has_hours, lacks_ends=lacks_ends)
         require_whole_week(table)
-    return (table if has_hours else without_totals(table)), has_hours
+    return suggest_status_columns(table if has_hours else without_totals(table)), has_hours
 
 
 def _table_without_times(source: DecodedFile, sections: DetectedTable | None, options: ListOptions) -> DetectedTable:

@@ -47,6 +47,7 @@ from ops.lists.times.row_dates import RowDates
 from ops.lists.times.schedule_columns import unused_days, unused_times
 from ops.lists.values.column_meanings import without_skipped_rows
 from ops.lists.values.kept_answers import read_with_answers
+from ops.lists.values.kept_tables import find_former_keys, roles_to_keep, with_new_names
 from ops.lists.values.meanings import Answers
 from ops.lists.values.summary import ColumnTable, summarize_columns
 from projections.rooms.directory.events import ImportAnswersSaved
@@ -76,6 +77,7 @@ def read_requests(
     answers: Answers | None = None,
     saved_answers: Sequence[ImportAnswersSaved] | None = None,
     keeps_titles: bool = True,
+    keeps_tables: bool = False,
 ) -> RequestImport:
     """Read requests from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of requests.
 
@@ -91,6 +93,7 @@ def read_requests(
     answers: What the user says that columns and values mean.
     saved_answers: The answers of earlier imports, or None if the log cannot keep any.
     keeps_titles: Whether the log's format level allows answers to be kept with their list's titles.
+    keeps_tables: Whether it allows the whole table of columns to be kept.
     """
     details = details or TermDetails()
     if details.calendar is not None:
@@ -102,7 +105,9 @@ def read_requests(
     )
     source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
     read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
-    return read_with_answers(source, options, answers or Answers(), saved_answers, read, keeps_titles=keeps_titles)
+    return read_with_answers(
+        source, options, answers or Answers(), saved_answers, read, keeps_titles=keeps_titles, keeps_tables=keeps_tables
+    )
 
 
 def _read_with_advice(
@@ -126,6 +131,8 @@ def _read_source(
     imported_programs = options.details.timed_programs if has_hours else ()
     row_parser = RequestRowParser(table, options.faculties, options.faculty_id, imported_programs)
     row_parser.notes.extend(unused_date_warnings(table))
+    if former_keys := find_former_keys(source, options, whole_table, has_hours=has_hours):
+        options = replace(options, details=with_new_names(options.details, table, row_parser, former_keys))
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()
     left_out: Sequence[SkippedRow] = ()
@@ -153,12 +160,13 @@ def _read_source(
     if not has_hours:
         _note_lost_times(source, options, records, row_parser.notes)
 
-    built = _build_requests(table, records, builder, previous_rooms, has_hours=has_hours)
+    built = _build_requests(table, records, builder, previous_rooms, former_keys, has_hours=has_hours)
     result = replace(
         built,
         notes=row_parser.notes.all(),
         problems=problems.all(),
-        skipped_rows=left_out,
+        skipped_rows=[row._replace(former_keys=former_keys.get(table.source_rows(row.row)[0], ())) for row in left_out],
+        roles_to_keep=roles_to_keep(whole_table),
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
         skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
@@ -191,6 +199,7 @@ def _build_requests(
     records: Sequence[_Record],
     builder: RequestBuilder,
     previous_rooms: Mapping[SourceRow, Sequence[str]],
+    former_keys: Mapping[SourceRow, Sequence[tuple[int, str]]],
     *,
     has_hours: bool,
 ) -> RequestImport:
@@ -201,6 +210,8 @@ def _build_requests(
         request = builder.build(record.rows, record.parsed_row, transaction_id)
         positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
         source_rows[request.transaction_id] = positions
+        if keys := {key for position in positions for key in former_keys.get(position, ())}:
+            request = request._replace(former_keys=tuple(sorted(keys)))
         if has_hours:
             typed_times[request.transaction_id] = record.times_text
             if rooms := builder.named_rooms(record.rows):

@@ -18,10 +18,12 @@ from ops.lists.tables.column_errors import COLUMN_ERRORS, add_column_table, refu
 from ops.lists.tables.columns import (
     BUILDING,
     FACULTY,
+    IGNORED,
     KEPT_FOR,
     ROOM,
     ROOMS,
     SEATS,
+    SUGGESTED,
     TYPE,
     Column,
     cell_at,
@@ -30,8 +32,13 @@ from ops.lists.tables.columns import (
 from ops.lists.tables.row_cleanup import is_total_label
 from ops.lists.tables.table_detection import DetectedTable, find_table, read_columns
 from ops.lists.values.column_meanings import with_meanings, without_skipped_rows
-from ops.lists.values.meanings import Answers
+from ops.lists.values.list_header import KeptAnswers, ListHeader
+from ops.lists.values.meanings import NOTHING, OTHER_VALUES, SKIP, Answers, ValueMeaning
 from ops.lists.values.summary import ColumnTable, summarize_columns
+from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.directory.format_levels import TABLES_LEVEL
+from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, ROOM_LISTS, are_within_limits
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import (
     CLASSROOM,
     KINDS,
@@ -68,6 +75,7 @@ class RoomImport:
     column_table: ColumnTable
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
+    answers_to_save: ImportAnswersSaved | None = None
 
 
 class _ParsedRoomRow(NamedTuple):
@@ -86,6 +94,7 @@ def read_rooms(
     faculties: Mapping[int, str] | None = None,
     verbatim: bool = False,
     answers: Answers | None = None,
+    directory: Directory | None = None,
 ) -> RoomImport:
     """Read rooms from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of rooms.
 
@@ -95,27 +104,52 @@ def read_rooms(
     faculties: The names, by id, of the faculties to which rooms may be restricted.
     verbatim: Read cells as stored rather than as displayed, and tolerate spreadsheet errors such as `#N/A`.
     answers: What the user says that columns and values mean.
+    directory: The log's directory, which has the answers for earlier room lists.
     """
     answers = answers or Answers()
     source = read_candidate_tables(data, verbatim=verbatim)
     roles = {value_key(name): role for name, role in answers.roles}
+    header, earlier = None, KeptAnswers()
+    if directory is not None and directory.format_level >= TABLES_LEVEL:
+        header = ListHeader(source, sheets, ROOMS)
+        records = [record for record in directory.import_answers if ROOM_LISTS in record.faculty_ids]
+        if best := max(filter(header.similarity, records), key=header.similarity, default=None):
+            earlier = header.translate(best)
+    kept = KeptAnswers() if answers.forgets else earlier
+    if columns:
+        kept = kept._replace(roles={}, table={})
+    # A role that is given again has passed from its earlier column to another.
+    chosen_roles = {key: role for key, role in kept.roles.items() if role and role not in roles.values()} | roles
     try:
         if roles:
             roles = dict.fromkeys(map(value_key, require_columns(source, ROOMS, sheets, answers.roles)), "") | roles
-        table = find_table(source, ROOMS, columns, sheets, roles)
+        roles |= {key: SUGGESTED + role for key, role in kept.table.items() if not roles.get(key)}
+        table = find_table(source, ROOMS, columns, sheets, roles | chosen_roles)
     except InvalidImportFile as error:
         error.first_non_utf8_line = source.first_non_utf8_line
         if error.diagnostic.code in COLUMN_ERRORS:
             sheet = refused_sheet(error, source, ROOMS, sheets)
             add_column_table(error, source, sheet, read_columns(sheet, ROOMS, columns, roles), [ROOM, SEATS])
         raise
-    table = without_skipped_rows(with_meanings(table, answers.meanings))
+    type_meanings = _meanings_of_kinds(table, kinds or {})
+    # `kinds` are kept as meanings, but until then the parser applies them, with its notes on types.
+    overridden = [meaning._replace(meaning=NOTHING) for meaning in type_meanings]
+    whole_table = with_meanings(table, answers.meanings, [*kept.meanings, *overridden])
+    table = without_skipped_rows(whole_table)
     kinds = {normalize_name(name): kind for name, kind in (kinds or {}).items()}
     parser = _RoomRowParser(table, kinds, FacultyResolver(faculties or {}), verbatim=verbatim)
     entries = [entry for row in table.rows if (entry := parser.parse(row)) is not None]
     parser.note_unknown_faculties()
     parser.note_unused_labs(entries)
     rooms = _mark_joined_rooms(_merge_duplicate_rooms(entries, parser), parser.notes)
+    change = None
+    if header is not None:
+        kept = kept._replace(record=earlier.record, roles=chosen_roles)
+        _note_kept_answers(header, kept, parser)
+        if header.has_titles and any(column.title for column in table.columns):
+            change = _answers_to_save(header, kept, whole_table, type_meanings)
+    elif directory is not None and (any(answers) or kinds):
+        parser.notes.add("answers_not_kept")
     catalog = None
     if not parser.problems.all():
         if not rooms:
@@ -135,7 +169,40 @@ def read_rooms(
         column_table=ColumnTable.of(summarize_columns(table, ROOMS.all_words, notes), source, table.sheets),
         sheets=table.sheets,
         similar_sheets=table.similar_sheets,
+        answers_to_save=change,
     )
+
+
+def _meanings_of_kinds(table: DetectedTable, kinds: Mapping[str, str]) -> list[ValueMeaning]:
+    """Return meanings with the effect of `--kind`. Other types are still recognized by their words."""
+    if not kinds or (index := table.column_index(TYPE)) is None:
+        return []
+    meanings = {value_key(name): SKIP if kind == LEFT_OUT else kind for name, kind in kinds.items()}
+    return [ValueMeaning(table.names[index], *pair) for pair in (*meanings.items(), (OTHER_VALUES, NOTHING))]
+
+
+def _note_kept_answers(header: ListHeader, kept: KeptAnswers, parser: _RoomRowParser) -> None:
+    if kept.table:
+        parser.notes.add("kept_columns")
+    if names := dict.fromkeys(column for column, _, _ in kept.meanings):
+        parser.notes.add("kept_meanings", ", ".join(names))
+    # A room list replaces all rooms, so they would lose what a missing column gave them.
+    answered = {*map(value_key, names), *(key for key, role in kept.roles.items() if role != IGNORED)}
+    for key in sorted(answered.difference(header.keys)):
+        parser.problems.add("missing_room_column", header.name_of(key))
+
+
+def _answers_to_save(
+    header: ListHeader, kept: KeptAnswers, table: DetectedTable, type_meanings: Sequence[ValueMeaning]
+) -> ImportAnswersSaved | None:
+    """Return the table and the answers with which a room list was read, unless the log has them."""
+    assert table.meanings is not None
+    meanings = {answer[:2]: answer for answer in (*table.meanings.all(), *type_meanings)}
+    kept = kept._replace(table=table.roles, meanings=sorted(meanings.values()))
+    change = header.fill_record(ImportAnswersSaved(kept.record.header or header.digest, (ROOM_LISTS,)), kept)
+    if not are_within_limits(change):
+        raise InvalidImportFile(Diagnostic("many_meanings", (str(MEANINGS_MAX), str(ANSWERS_BYTES_MAX // 1_000))))
+    return None if change == kept.record else change
 
 
 class _RoomRowParser:
@@ -172,6 +239,8 @@ class _RoomRowParser:
             return None
         if row.is_hidden:  # a filter that was left on must not remove rooms from a catalog
             self.notes.add("hidden_rooms", rows=[row])
+        if row.meaning.new_value:
+            self.problems.add("new_value", *row.meaning.new_value, rows=[row])
         kind = self._room_kind(type_name, row)
         if kind == LEFT_OUT:
             return None

@@ -195,7 +195,7 @@ def _describe_import(event: LogEvent, history: RequestHistory, translate: Transl
 
 @_describes(directory.ImportAnswersSaved)
 def _describe_import_answers(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
-    if not (event.body["columns"] or event.body["meanings"]):
+    if not (event.body["columns"] or event.body["meanings"] or event.body.get("tables")):
         return translate("log.what.answers_removed")
     return _describe_by_type(event, history, translate)
 

@@ -79,7 +79,14 @@ class BulkHistory:
             *(events.KeyRevoked(role, "key") for role in roles),
             events.ErasureOrdered(EVA, names("Name {}")),
             events.ImportStarted("import", TERM, faculty_ids),
-            events.ImportAnswersSaved("header", faculty_ids, "", meanings, names("Title {}")),
+            events.ImportAnswersSaved(
+                "header",
+                faculty_ids,
+                "",
+                meanings,
+                names("Title {}"),
+                tables=tuple(tuple(enumerate(names(role + " {}"))) for role in names("role {}")),
+            ),
             events.MailPositionSaved("cluster", "a", 1, 1, 2, deferred=ACCOUNTS),
         ]
         return map(self._directory_change, changes)

@@ -131,6 +131,9 @@ class DirectoryOperations(RandomCommands):
             answers = answers._replace(
                 titles=(self._text("Course"), self._text("Type")), lists_exams=self._happens(0.5)
             )
+            if self._happens(0.6):
+                tables = ((0, "program"), (1, "status")), ((1, "program"), (0, "group")), ((0, "code"),)
+                answers = answers._replace(tables=tuple(self._some(tables)))
         return self._command(answers)
 
     def save_mail_position(self):

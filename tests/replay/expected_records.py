@@ -121,7 +121,9 @@ class ExpectedDirectory:
             for record in directory.import_answers
             for faculty_id in record.faculty_ids
         }
-        expected["import_answers"] = {key: answers for key, answers in self.import_answers.items() if any(answers[:2])}
+        expected["import_answers"] = {
+            key: answers for key, answers in self.import_answers.items() if any(answers[:2] + answers[4:])
+        }
         expected["grant_counts"] = Counter(grant.kind for grant in self.grants.values())
         assert_equal("the directory", {"a replay": actual, "the model": expected})
         for name in ("grants", "revoked", "people", "superseded_imports"):

@@ -23,6 +23,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
+from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
 
 SNAPSHOT_DIGESTS = {
@@ -75,6 +76,10 @@ def test_stored_snapshots_of_level_4_have_the_zones_orders_answers_and_assignmen
     assert [grant.name for grant in directory.grants.values() if grant.principals == ("visitor",)] == ["door sign"]
     [booking] = history.bookings_of_instructor("successor@example.edu")
     assert ("practice@example.edu", (960, 984), 0b111) in booking.requirements.assignments
+
+
+def test_stored_snapshots_of_level_5_have_the_tables_of_lists() -> None:
+    assert restored_history("rooms-tables").directory.import_answers[:2] == [ROOM_ANSWERS, SECTION_ANSWERS]
 
 
 def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> None:

@@ -136,3 +136,29 @@ def test_coordinator_who_skips_another_faculty_answers_only_for_their_own(site, 
     preview(operator, header + "1,Redes,B,Jueves 8-9\n")
     assert not operator.count("#answers")
     assert "Redes" in operator.text("#new")
+
+
+def test_role_corrected_in_one_term_renames_the_bookings_of_another(site, term, tmp_path):
+    (file := tmp_path / "list.csv").write_text("Nombre,Course,Section,Hours\nAna,Art,A,Mo 8-9\n")
+    options = file, "--faculty", 1, "--yes", "--term"
+    [booked] = site.rows("import", *options, term)
+    site.run("import", *options, f"{term}-2", "--column", "Nombre=instructor")
+    for change in ("changed", "unchanged"):
+        assert booked["rooms"][0] in site.run("allocations", "--term", term, "--into", file)
+        assert [row["change"] for row in site.rows("import", *options, term)] == [change]
+    assert [row["display_name"] for row in site.rows("allocations", "--term", term)] == ["Art A"]
+
+
+def test_command_and_page_share_the_answers_for_room_lists(site, browse, term, tmp_path):
+    (file := tmp_path / "own.csv").write_text("Room,Seats,Open\nB1,40,Y\nB2,40,Y\nX1,40,N\n")
+    site.run("term", "open", term, "--rooms", file, "--yes", "--value", "Open:N=skip")
+    assert "2 rooms" in site.run("room", "check", file)
+    assert "3 rooms" in site.run("room", "check", file, "--forget-answers")
+    page = browse("/periodos")
+    page.fill("#periodo", term)
+    page.upload("#archivo", Upload("own.csv", file.read_bytes()))
+    page.click("Vista previa")
+    assert "2 aulas" in page.text("h1")
+    page.click("Descartar las respuestas guardadas")
+    page.click(page.text("#send button"))
+    assert "3 rooms" in site.run("room", "check", file)

@@ -38,7 +38,13 @@ from projections.rooms.directory.grants import (
     Grant,
     grant_id_of,
 )
-from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, TITLES_MAX, are_within_limits
+from projections.rooms.directory.import_answers import (
+    ANSWERS_BYTES_MAX,
+    MEANINGS_MAX,
+    TABLES_MAX,
+    TITLES_MAX,
+    are_within_limits,
+)
 from projections.rooms.domain.accounts import ACCOUNT_RULE, is_account
 from projections.rooms.domain.limits import Quotas
 
@@ -86,11 +92,19 @@ def _read_meaning(value: Any) -> tuple[str, ...]:
     return tuple(map(TEXT.read, value))
 
 
+def _read_column_role(value: Any) -> tuple[int, str]:
+    if type(value) is not list or len(value) != 2:
+        raise ValueError("must be a list of a title's index and a role")
+    return ID.read(value[0]), TEXT.read(value[1])
+
+
 def _check_answers(answers: events.ImportAnswersSaved, _fields: Mapping[str, Any]) -> None:
     if not are_within_limits(answers):
         raise FieldError("valores", f"must have at most {ANSWERS_BYTES_MAX} bytes, together with columnas and titulos")
     if answers.lists_exams and not answers.titles:
         raise FieldError("examenes", "needs titulos")
+    if any(index >= len(answers.titles) for table in answers.tables for index, _ in table):
+        raise FieldError("tablas", "must refer to titulos")
 
 
 def _is_time_zone(value: Any) -> bool:
@@ -105,6 +119,10 @@ _TIME_ZONE: Final = validated_type("text", "must be the IANA name of a time zone
 _FACULTY_IDS: Final = FieldType(list_reader(ID.read, "id", 1, Quotas().faculties_max), list)
 _COLUMNS: Final = validated_type(
     "text", "must be printable text", lambda value: type(value) is str and value.isprintable()
+)
+_TABLES: Final = FieldType(
+    list_reader(list_reader(_read_column_role, "column", 0, TITLES_MAX), "table", 0, TABLES_MAX),
+    lambda tables: [list(map(list, table)) for table in tables],
 )
 _MEANINGS: Final = FieldType(list_reader(_read_meaning, "value", 0, MEANINGS_MAX), lambda rows: list(map(list, rows)))
 _GRANT_ID: Final = _hex_type(ID_LENGTH)
@@ -183,6 +201,7 @@ _CHANGES: Final = (
         Field("valores", "meanings", _MEANINGS, ()),
         Field("titulos", "titles", FieldType(list_reader(TEXT.read, "title", 0, TITLES_MAX), list), ()),
         Field("examenes", "lists_exams", BOOL, False),
+        Field("tablas", "tables", _TABLES, ()),
         rule=_check_answers,
     ),
     declare_message(

@@ -5,21 +5,20 @@ Sections with the same meeting times are cross-listed if a column says so, or if
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache, partial
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from ops.lists.ambiguous_columns import building_columns, is_place_title, room_columns
+from ops.lists.ambiguous_columns import is_place_title
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.sections import ImportedSection, is_room_name
 from ops.lists.files.tables import Row
 from ops.lists.list_options import TermDetails
-from ops.lists.request_rows import ACCOUNTS, INSTRUCTOR, ParsedRequestRow
-from ops.lists.tables.cells import is_placeholder, means_no, word_set, words_in
-from ops.lists.tables.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cache_by_cells, cell_at
+from ops.lists.request_rows import ACCOUNTS, CROSS_LISTING, INSTRUCTOR, ParsedRequestRow
+from ops.lists.tables.cells import is_placeholder, means_no, words_in
+from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at
 from ops.lists.tables.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.instructors import combined_times, with_instructors
@@ -28,12 +27,8 @@ from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requir
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
 
-_TITLE: Final = re.compile(r"\b(?:(?:x|cross) ?li?st|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)")
 _MARKS: Final = frozenset(("y", "yes", "x", "si", "true"))
 """Cells that say that a section is cross-listed, but not with which others."""
-
-_FACTS: Final = word_set(f"{SEATS_WORDS} {LABELS_WORDS} date data fecha dia hora")
-"""Words of titles that end in a word for a room but do not name one, such as `Capacidad del salón`."""
 
 
 class SectionGroup(NamedTuple):
@@ -77,14 +72,6 @@ def find_cross_listed_groups(
     return sorted(groups, key=lambda group: min(group.members))
 
 
-def cross_listing_columns(table: DetectedTable) -> list[int]:
-    return [
-        index
-        for index in table.column_indexes(IGNORED)
-        if _TITLE.search(" ".join(words_in(table.columns[index].title)))
-    ]
-
-
 def _section_name(section: ImportedSection) -> str:
     return section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
 
@@ -106,12 +93,10 @@ def _listed_rooms(
     room_finder: RoomFinder,
 ) -> list[set[tuple[str, str]]]:
     """Return the rooms that the file lists for each section, each as its name and the place in which it lies."""
-    titled_rooms = room_columns(table)
-    buildings = [index for index in building_columns(table) if index not in titled_rooms][-1:]
-    rooms = [index for index in titled_rooms if _FACTS.isdisjoint(words_in(table.columns[index].title))]
-    places = [index for index in rooms if is_place_title(table.columns[index].title)]
-    has_only_places = places == rooms
-    rooms, places = (places, []) if has_only_places else ([index for index in rooms if index not in places], places)
+    rooms, buildings = table.extra_column_indexes(ROOM), table.extra_column_indexes(BUILDING)
+    places = [index for index in buildings if is_place_title(table.columns[index].title)]
+    buildings = [index for index in buildings if index not in places][-1:]
+    has_only_places = all(is_place_title(table.columns[index].title) for index in rooms)
 
     def rooms_of(row: Row, trusts_places: bool) -> frozenset[tuple[str, str]]:
         found = set()
@@ -140,7 +125,7 @@ class _CrossListingClues:
         self, table: DetectedTable, sections: Sequence[ImportedSection], rooms: Sequence[set[tuple[str, str]]]
     ) -> None:
         self._sections = sections
-        columns = cross_listing_columns(table)
+        columns = table.extra_column_indexes(CROSS_LISTING)
         self.rooms = rooms
         self.cells = [
             {
@@ -233,6 +218,7 @@ def build_combined_request(
         transaction_id=transaction_id,
         fit=fit._replace(wishes=tuple(preferences)),
         stated=stated,
+        former_keys=tuple(key for member in members for key in member.former_keys),
         members=tuple(names.values()),
     )
 

@@ -6,26 +6,43 @@ list that they imported must still yield the same sections.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from ops.lists.ambiguous_columns import is_place_title
+from ops.lists.ambiguous_columns import is_building_title, is_place_title, is_room_title
 from ops.lists.request_rows import (
     ACCOUNTS,
     CONTACT,
+    CROSS_LISTING,
     DETAIL,
     DETAIL_PREFIX,
     DURATION,
     EXAM_WORDS,
     EXTRA_FIELDS,
+    GROUP,
     INSTRUCTOR,
     NOTE,
+    PROGRAM,
     ROW_ID,
+    SECTIONS,
     STUDENTS_WORDS,
     TITLE,
 )
 from ops.lists.tables.cells import parse_whole_number, word_set, words_in
-from ops.lists.tables.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column
+from ops.lists.tables.columns import (
+    BUILDING,
+    DAYS,
+    HOURS,
+    IGNORED,
+    ROOM,
+    SEATS,
+    SEATS_WORDS,
+    UNUSED_OR_STATUS,
+    Column,
+    field_for_title,
+)
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.durations import HOUR_WORDS, MINUTE_WORDS
 
@@ -62,6 +79,10 @@ _TITLES: Final = {
 """For each field, the words of which a title needs one, and the other words that it may have."""
 
 _TITLE_WORDS: Final = {field: (word_set(names), word_set(others)) for field, (names, others) in _TITLES.items()}
+_CROSS_LISTING: Final = re.compile(
+    r"\b(?:(?:x|cross) ?li?st\w*|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)"
+)
+_COUNT: Final = re.compile(r"-?\d{1,3}")
 _FILLERS: Final = word_set("of the s de del la da do")
 
 
@@ -89,15 +110,27 @@ def mark_named_extra_columns(table: DetectedTable) -> DetectedTable:
 
 def detect_extra_columns(table: DetectedTable, *, has_hours: bool, lacks_ends: bool) -> DetectedTable:
     """Recognize extra columns among the ignored ones by their titles."""
-    fields = {index: extra_field_for_title(table.columns[index].title) for index in table.column_indexes(IGNORED)}
-    fields |= {index: table.extra_fields.get(index) for index in table.chosen_indexes}
+    titles = {index: table.columns[index].title for index in table.column_indexes(IGNORED)}
+    fields = {index: extra_field_for_title(title) for index, title in titles.items()}
+    fields |= {index: table.extra_fields.get(index) for index in table.fixed_roles}
     names_rooms = ROOM in fields.values()
-    places = [index for index, field in fields.items() if field == ROOM and is_place_title(table.columns[index].title)]
+    has_plain_room = any(field == ROOM and not is_place_title(titles[index]) for index, field in fields.items())
+    for index, title in titles.items():
+        names_times = any(field_for_title(word, SECTIONS) in (HOURS, DAYS) for word in words_in(title))
+        if fields[index] or index in table.fixed_roles or names_times:
+            continue
+        if _links_sections(table, index):
+            fields[index] = CROSS_LISTING
+        elif is_room_title(title) and (is_place_title(title) or not has_plain_room):
+            fields[index] = ROOM
+        elif is_building_title(title):
+            fields[index] = BUILDING
+    places = [index for index, field in fields.items() if field == ROOM and is_place_title(titles[index])]
     if len(places) < list(fields.values()).count(ROOM):
-        fields |= dict.fromkeys(places, None if BUILDING in fields.values() else BUILDING)
+        fields |= dict.fromkeys(places, BUILDING)
     extras = dict(table.extra_fields)
     for index, field in fields.items():
-        if field in (ROOM, BUILDING) and not (has_hours and names_rooms):
+        if field in (ROOM, BUILDING, CROSS_LISTING) and not has_hours:
             continue
         if field == SEATS and not _is_extra_enrollment_column(table, index, names_rooms=names_rooms):
             continue
@@ -108,6 +141,29 @@ def detect_extra_columns(table: DetectedTable, *, has_hours: bool, lacks_ends: b
         if field is not None:
             extras.setdefault(index, field)
     return replace(table, extra_fields=extras)
+
+
+def place_columns(table: DetectedTable) -> tuple[Sequence[int], Sequence[int]]:
+    """Return the columns of rooms and of buildings, which tell a repeated row from a parallel class."""
+    rooms, buildings = table.extra_column_indexes(ROOM), table.extra_column_indexes(BUILDING)
+    # Earlier releases compared rooms despite a `-`. Otherwise their lists' repeated rows would now get a second room.
+    titles = {
+        index: table.columns[index].title
+        for index in (() if rooms else table.column_indexes(IGNORED))
+        if table.fixed_roles.get(index) in (None, UNUSED_OR_STATUS)
+    }
+    rooms = rooms or [index for index, title in titles.items() if extra_field_for_title(title) == ROOM]
+    return rooms, buildings or [index for index, title in titles.items() if is_building_title(title)]
+
+
+def _links_sections(table: DetectedTable, index: int) -> bool:
+    """Return whether a column names cross-listed sections or their code, unlike the counts `XL Cap` and `XL Rem`."""
+    subject, matches = _CROSS_LISTING.subn("", " ".join(words_in(table.columns[index].title)))
+    if not matches or extra_field_for_title(subject) not in (None, ROW_ID):
+        return False
+    names_code = not subject or field_for_title(subject, SECTIONS) in (GROUP, PROGRAM, IGNORED)
+    cells = table.distinct_cells(index)
+    return names_code or 2 * sum(bool(_COUNT.fullmatch(cell)) for cell in cells) <= len(cells)
 
 
 def _is_extra_enrollment_column(table: DetectedTable, index: int, *, names_rooms: bool) -> bool:

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import chain
 
-from ops.lists.ambiguous_columns import building_columns, descriptive_columns, room_columns
+from ops.lists.ambiguous_columns import descriptive_columns
+from ops.lists.courses.extra_columns import place_columns
 from ops.lists.courses.sections import ImportedSection, are_similar_weeks, is_room_name, values_without_times
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.tables.cells import words_in
-from ops.lists.tables.columns import BUILDING, ROOM, cell_at
+from ops.lists.tables.columns import cell_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowTimesParser
 from projections.rooms.domain.meeting_times import Hours, are_valid_hours, hours_overlap, meetings, sorted_hours
@@ -83,8 +84,7 @@ class _RowPlaces:
 
     def __init__(self, table: DetectedTable, times_parser: RowTimesParser) -> None:
         self._times_parser = times_parser
-        self._room_columns = sorted({*table.extra_column_indexes(ROOM), *room_columns(table)})
-        self._building_columns = sorted({*table.extra_column_indexes(BUILDING), *building_columns(table)})
+        self._room_columns, self._building_columns = place_columns(table)
         self._descriptive_columns = descriptive_columns(table)
 
     def have_same_room(self, first: ImportedSection, second: ImportedSection) -> bool:

@@ -4,16 +4,25 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
-from ops.lists.ambiguous_columns import building_columns, is_place_title, room_columns
+from ops.lists.ambiguous_columns import is_building_title, is_place_title, is_room_title
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics
 from ops.lists.files.tables import Row
-from ops.lists.request_rows import NOTE
+from ops.lists.request_rows import NOTE, SKIP_FLAG, STATUS
 from ops.lists.tables.cells import is_placeholder, means_no, word_set, words_in
-from ops.lists.tables.columns import BUILDING, IGNORED, ROOM, cache_by_cells, cell_at, truncate_for_message
+from ops.lists.tables.columns import (
+    BUILDING,
+    IGNORED,
+    ROOM,
+    UNUSED_OR_STATUS,
+    cache_by_cells,
+    cell_at,
+    truncate_for_message,
+)
 from ops.lists.tables.table_detection import DetectedTable
 from projections.rooms.domain.name_matching import normalize_name
 
@@ -78,35 +87,45 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
     return rows
 
 
+def suggest_status_columns(table: DetectedTable) -> DetectedTable:
+    """Give a role to the unused columns whose titles suggest that they mark cancelled or online rows."""
+    extras = dict(table.extra_fields)
+    for index, (title, field, _) in enumerate(table.all_columns):
+        if field != IGNORED or table.fixed_roles.get(index) not in (None, UNUSED_OR_STATUS):
+            continue
+        words = _title_words(table, index)
+        places = table.distinct_cells(index) if is_room_title(title) or is_building_title(title) else ()
+        texts = (_normalized_words(_without_remark(place)) for place in places)
+        has_roomless_place = any(_IS_ONLINE.fullmatch(text) or _IS_CANCELLED.fullmatch(text) for text in texts)
+        if has_roomless_place or (words and (words <= _STATUS_WORDS | _MODE_WORDS or words <= _TYPE_WORDS)):
+            extras[index] = STATUS
+        elif _IS_CANCELLED.fullmatch(_normalized_words(title)) or words == {"online"}:
+            extras[index] = SKIP_FLAG
+    return replace(table, extra_fields=extras)
+
+
+def _title_words(table: DetectedTable, index: int) -> set[str]:
+    return set(words_in(table.columns[index].title)) - _TITLE_QUALIFIERS
+
+
 class _RoomlessClues:
     """The columns (`indexes`) in which a table may say that a row needs no room."""
 
     def __init__(self, table: DetectedTable, rooms: RoomFinder) -> None:
         self._table, self._room_finder = table, rooms
-        self._room_columns = sorted({*table.extra_column_indexes(ROOM), *room_columns(table)})
-        self._place_columns = sorted(
-            {*self._room_columns, *table.extra_column_indexes(BUILDING), *building_columns(table)}
-        )
-        self._note_columns = table.extra_column_indexes(NOTE)
-        self._descriptive_columns = [*self._place_columns, *self._note_columns]
-        self._flag_columns, self._type_columns = [], []
-        for index in table.column_indexes(IGNORED):
-            words = set(words_in(table.columns[index].title)) - _TITLE_QUALIFIERS
-            if words and words <= _STATUS_WORDS | _MODE_WORDS:
-                self._descriptive_columns.append(index)
-            elif words and words <= _TYPE_WORDS:
-                self._descriptive_columns.append(index)
-                self._type_columns.append(index)
-            elif _IS_CANCELLED.fullmatch(_normalized_words(table.columns[index].title)) or words == {"online"}:
-                self._flag_columns.append(index)
+        self._room_columns = table.extra_column_indexes(ROOM)
+        self._descriptive_columns = table.extra_column_indexes(ROOM, BUILDING, NOTE, STATUS)
+        self._flag_columns = table.extra_column_indexes(SKIP_FLAG)
+        types = [index for index in table.extra_column_indexes(STATUS) if _title_words(table, index) & _TYPE_WORDS]
+        self._equipment_columns = [*table.extra_column_indexes(NOTE), *types]
         self.indexes = [*self._descriptive_columns, *self._flag_columns]
 
     def reason_no_room_is_needed(self, row: Row) -> Diagnostic | None:
         """Return why a row needs no room, or None if it needs one."""
         texts = {index: _normalized_words(_without_remark(cell_at(row, index))) for index in self._descriptive_columns}
-        for index in self._flag_columns:  # a column titled `Cancelled` or `Online`
+        for index in self._flag_columns:
             if _normalized_words(cell_at(row, index)) in _YES:
-                texts[index] = _normalized_words(self._table.columns[index].title)
+                texts[index] = "online" if _title_words(self._table, index) == {"online"} else "cancelled"
         for index, text in texts.items():
             if _IS_CANCELLED.fullmatch(text):
                 return Diagnostic("cancelled", (self._table.title(index),))
@@ -114,7 +133,7 @@ class _RoomlessClues:
         if any(self._names_real_room(row, index) for index in self._room_columns):
             return None
         for index, text in texts.items():
-            if index in (*self._note_columns, *self._type_columns) and _IS_EQUIPMENT.fullmatch(text):
+            if index in self._equipment_columns and _IS_EQUIPMENT.fullmatch(text):
                 continue
             if _IS_ONLINE.fullmatch(text) or _IS_ONLINE_ACTIVITY.fullmatch(text):
                 return Diagnostic("online", (self._table.title(index), truncate_for_message(cell_at(row, index))))

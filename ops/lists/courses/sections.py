@@ -8,8 +8,8 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
-from ops.lists.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
-from ops.lists.courses.extra_columns import mark_named_extra_columns
+from ops.lists.ambiguous_columns import descriptive_columns, possible_course_columns
+from ops.lists.courses.extra_columns import mark_named_extra_columns, place_columns
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
 from ops.lists.list_options import ListOptions
@@ -83,6 +83,7 @@ class SkippedRow(NamedTuple):
     times_text: str
     reasons: Sequence[Diagnostic]
     faculty_id: int | None = None
+    former_keys: Sequence[tuple[int, str]] = ()
 
 
 def find_section_table(source: DecodedFile, options: ListOptions) -> DetectedTable | None:
@@ -181,7 +182,8 @@ def _group_duplicates(
     """
     times = table.column_indexes(HOURS, DAYS, FROM, UNTIL, *WEEKDAYS)
     used = [index for index, column in enumerate(table.columns) if column.field != IGNORED and index not in times]
-    rooms, buildings, other_columns = room_columns(table), building_columns(table), descriptive_columns(table)
+    rooms, buildings = place_columns(table)
+    other_columns = descriptive_columns(table)
     groups: dict[tuple[object, ...], list[Row]] = {}
     for row in rows:
         key: list[object] = [cell_at(row, index) for index in used]

@@ -177,6 +177,10 @@ SENTENCES: Final[Mapping[str, str]] = {
     "missing_column": "column {0} is missing, so bookings keep the values that it gave them",
     "missing_skip_column": "column {0} is missing, so the rows that it skips would be booked",
     "missing_key_column": "column {0} is missing, so the rows may not match their bookings",
+    "new_role": "column {0} is new or was empty, and is read as its title suggests",
+    "unused_column": "column {0} is not used, because the earlier list did not use it",
+    "joined_name": "course names are joined from the columns {0}, as in {1}",
+    "missing_room_column": "column {0} is missing, but has kept answers: restore it, or forget the kept answers",
     "name_order": "course names keep the order of an earlier list: {0}",
     "lost_times": "column {0} has no meeting times, so each row would be booked for the whole week",
     "saves_answers": "these answers will be kept for later lists with these columns and faculties",
@@ -196,13 +200,13 @@ WARNINGS: Final = frozenset((
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
-    "outside_domain",
+    "outside_domain", "unused_column",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 
 UNUSED_COLUMN_WARNINGS: Final = frozenset((
     "unused_enrollment", "larger_unused", "unused_dates", "unused_days", "unused_times", "merged_courses",
-    "week_counts", "unused_labs",
+    "week_counts", "unused_labs", "unused_column",
 ))  # fmt: skip
 """The warnings whose first value names unused columns."""
 

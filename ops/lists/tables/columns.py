@@ -20,6 +20,15 @@ HOURS, DAYS, FROM, UNTIL = "hours", "days", "from", "until"
 KEPT_FOR: Final = "kept_for"
 """The field for the faculties to which a room is restricted, in files exported by Aulario. Others use `faculty`."""
 
+SUGGESTED: Final = "~"
+"""Precedes a role from a kept table. Nobody chose it, so the warnings about its column still apply."""
+
+ADDED: Final = "+"
+"""The role of an unused column that the first list lacked. Its cells do not keep equal rows apart."""
+
+UNUSED_OR_STATUS: Final = "?"
+"""The role `-` of `--columns` and of answers from before format level 5. Its column may still skip rows."""
+
 FEATURE: Final = "feature"
 """The role of a yes/no column whose title names a room feature."""
 
@@ -255,9 +264,9 @@ def name_columns(titles: Sequence[str]) -> list[str]:
 
 def column_with_role(title: str, role: str, vocabulary: ColumnVocabulary) -> Column:
     """Return a column as a word of `--columns` reads it. An unknown word is a label."""
-    field = (
-        (role or IGNORED) if role in ("", IGNORED, *vocabulary.explicit_fields) else field_for_title(role, vocabulary)
-    )
+    if role in ("", IGNORED, ADDED, UNUSED_OR_STATUS):
+        return Column(title, IGNORED)
+    field = role if role in vocabulary.explicit_fields else field_for_title(role, vocabulary)
     return Column(title, LABELS, role) if field is None else Column(title, field)
 
 

@@ -37,6 +37,7 @@ from ops.lists.tables.columns import (
     LABELS,
     ROOMS,
     SEATS,
+    SUGGESTED,
     Column,
     ColumnVocabulary,
     HeaderRow,
@@ -126,7 +127,8 @@ class DetectedTable:
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `extra_fields` gives a field to some of the ignored columns, by index (see `extra_columns`).
     `released_fields` are the fields that earlier releases gave to some columns, by index (see `released_ids`).
-    `names` are those by which a user refers to the columns, and `chosen_indexes` the columns whose roles were chosen.
+    `names` are those by which a user refers to the columns.
+    `fixed_roles` are the roles that the user or a kept table gave, by index. Detection leaves these columns alone.
     """
 
     columns: Sequence[Column]
@@ -138,7 +140,11 @@ class DetectedTable:
     released_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
     meanings: AppliedMeanings | None = None
     names: Sequence[str] = ()
-    chosen_indexes: frozenset[int] = frozenset()
+    fixed_roles: Mapping[int, str] = dataclass_field(default_factory=dict)
+
+    @cached_property
+    def chosen_indexes(self) -> frozenset[int]:
+        return frozenset(index for index, role in self.fixed_roles.items() if not role.startswith(SUGGESTED))
 
     @cached_property
     def _index_cache(self) -> dict[tuple[str, ...], Sequence[int]]:
@@ -182,6 +188,16 @@ class DetectedTable:
             for index, column in enumerate(self.columns)
         ]
 
+    @property
+    def roles(self) -> dict[str, str]:
+        """The `roles` with which `find_table` reads the columns in the same way."""
+        roles, columns = {}, self.all_columns
+        # Rows are grouped by their first enrollment, so further ones must follow it.
+        for index in sorted(range(len(columns)), key=lambda index: self.extra_fields.get(index) == SEATS):
+            is_feature = self.fixed_roles.get(index) in (FEATURE, SUGGESTED + FEATURE)
+            roles[value_key(self.names[index])] = FEATURE if is_feature else columns[index].role
+        return roles
+
     def title(self, index: int) -> str:
         """Return a column's title for a message, or its number if it has none."""
         return truncate_for_message(self.columns[index].title) or str(index + 1)
@@ -193,8 +209,8 @@ class DetectedTable:
         return replace(self, columns=columns)
 
     def with_detected_field(self, index: int, field: str) -> DetectedTable:
-        """Like `with_field`, unless the user chose the column's role."""
-        return self if index in self.chosen_indexes else self.with_field(index, field)
+        """Like `with_field`, unless the column's role is fixed."""
+        return self if index in self.fixed_roles else self.with_field(index, field)
 
     def with_note(self, note: Diagnostic) -> DetectedTable:
         return self if note in self.notes else replace(self, notes=[*self.notes, note])
@@ -389,18 +405,18 @@ def _find_sheet(name: str, source: DecodedFile) -> Table:
 
 def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTable]) -> DetectedTable:
     """Concatenate the rows of several sheets, reordering their cells to match the first sheet's columns."""
-    columns, rows, chosen = [*detected_tables[0].columns], [], set[int]()
+    columns, rows, chosen = [*detected_tables[0].columns], [], dict[int, str]()
     for table, detected in zip(tables, detected_tables, strict=True):
         indexes: dict[int, int] = {}
         for index, column in enumerate(detected.columns):
             indexes[index] = _find_or_add_column(columns, column, {*indexes.values()})
-        chosen.update(indexes[index] for index in detected.chosen_indexes)
+        chosen |= {indexes[index]: role for index, role in detected.fixed_roles.items()}
         old_indexes = {new: old for old, new in indexes.items()}
         rows += [row.with_moved_cells(old_indexes, len(columns))._replace(sheet=table.sheet) for row in detected.rows]
     notes = [note for detected in detected_tables for note in detected.notes]
     first_names = detected_tables[0].names
     names = [*first_names, *name_columns([column.title for column in columns])[len(first_names) :]]
-    return DetectedTable(columns, rows, notes, names=names, chosen_indexes=frozenset(chosen))
+    return DetectedTable(columns, rows, notes, names=names, fixed_roles=chosen)
 
 
 def _find_or_add_column(columns: list[Column], column: Column, used_indexes: Container[int]) -> int:
@@ -420,7 +436,7 @@ def _read_table(
     check_cell_limit(table)
     detected = read_columns(table, vocabulary, column_names, roles)
     check_row_limit(detected.rows, is_truncated=table.is_truncated)
-    if column_names is None and not detected.chosen_indexes and find_header_row(table, vocabulary) is None:
+    if column_names is None and not detected.fixed_roles and find_header_row(table, vocabulary) is None:
         row = table.rows[find_first_multi_cell_row(table.rows)]
         raise InvalidImportFile(Diagnostic("no_header", (str(row.line), truncate_for_message(",".join(row.cells)))))
     if detected.column_index(vocabulary.key) is None:
@@ -465,13 +481,15 @@ def read_columns(
             columns, names = [columns[index] for index in order], [names[index] for index in order]
             old_indexes = dict(enumerate(order))
             rows = [row.with_moved_cells(old_indexes, len(order)) for row in rows]
-    chosen = {}
-    for index, name in enumerate(names):
-        if (role := roles.get(value_key(name))) == FEATURE:
-            chosen[index] = Column(columns[index].title, LABELS, name)
-        elif role:
-            chosen[index] = column_with_role(columns[index].title, role, vocabulary)
-    taken_fields = {column.field for column in chosen.values() if not _may_repeat(column.field, vocabulary)}
+    fixed = {index: role for index, name in enumerate(names) if (role := roles.get(value_key(name)))}
+    chosen, taken_fields = {}, set()
+    # A role that only one column can have passes from a suggested column to a chosen one.
+    for index in sorted(fixed, key=lambda index: fixed[index].startswith(SUGGESTED)):
+        title, role = columns[index].title, fixed[index].removeprefix(SUGGESTED)
+        column = Column(title, LABELS, names[index]) if role == FEATURE else column_with_role(title, role, vocabulary)
+        chosen[index] = Column(title, IGNORED) if role != fixed[index] and column.field in taken_fields else column
+        if not _may_repeat(column.field, vocabulary):
+            taken_fields.add(column.field)
     titled = [
         Column(column.title, IGNORED) if index in chosen or column.field in taken_fields else column
         for index, column in enumerate(columns)
@@ -479,7 +497,7 @@ def read_columns(
     unique = titled if column_names is not None else ignore_duplicate_columns(titled, rows, vocabulary.repeatable)
     notes += _ambiguous_key_notes(titled, unique, vocabulary.key)
     columns = [chosen.get(index, column) for index, column in enumerate(unique)]
-    return DetectedTable(columns, rows, notes, names=names, chosen_indexes=frozenset(chosen))
+    return DetectedTable(columns, rows, notes, names=names, fixed_roles=fixed)
 
 
 def _may_repeat(field: str, vocabulary: ColumnVocabulary) -> bool:

@@ -73,7 +73,14 @@ _WEEK_COUNT: Final = re.compile(r"\d+(?:[.,]0+)?|(?:[6-9]|\d\d)[.,]5")
 
 def resolve_ambiguous_columns(table: DetectedTable) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells."""
-    chosen = {index: table.columns[index] for index in table.chosen_indexes}
+    chosen = {index: table.columns[index] for index in table.fixed_roles}
+    for index in chosen.keys() - table.chosen_indexes:
+        # Detection must see these columns as in the first list, to give the same warnings and `released_fields`.
+        field = field_for_title(chosen[index].title, SECTIONS) or IGNORED
+        if chosen[index].field in (IGNORED, *WEEKDAYS) and field in (IGNORED, *WEEKDAYS):
+            table = table.with_field(index, field)
+        elif chosen[index].field == IGNORED and field == WEEKS and not table.column_indexes(WEEKS):
+            table = table.with_note(Diagnostic("unused_column", (table.title(index),)))
     table = replace(table, columns=_map_weekday_letters(table.columns))
     table = _map_exam_columns(map_weekday_row(replace(table, columns=_map_weekday_names(table))))
     table = _map_titles_with_legends(table)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from hashlib import sha256
 from itertools import zip_longest
 from typing import NamedTuple
@@ -12,10 +12,11 @@ from es.name_validation import clean_text
 from ops.lists.files.tables import DecodedFile
 from ops.lists.request_rows import SECTIONS
 from ops.lists.tables.cells import value_key
-from ops.lists.tables.columns import IGNORED, name_columns, truncate_for_message
+from ops.lists.tables.columns import IGNORED, UNUSED_OR_STATUS, ColumnVocabulary, name_columns, truncate_for_message
 from ops.lists.tables.table_detection import find_first_multi_cell_row, find_titles, select_tables, titles_of
 from ops.lists.values.meanings import NOTHING, ValueMeaning
 from projections.rooms.directory.events import ImportAnswersSaved
+from projections.rooms.directory.import_answers import TABLES_MAX
 
 _ColumnId = tuple[str, int]
 """A column's title as a key, and the number of earlier columns with that title. Other columns do not affect it."""
@@ -26,12 +27,15 @@ class KeptAnswers(NamedTuple):
 
     columns: The value of `--columns`, in a record without titles.
     roles: As in `find_table`. It has a key for each of the record's titles.
+    table, earlier_tables: The record's `tables`, by key.
     """
 
     record: ImportAnswersSaved = ImportAnswersSaved("", ())
     columns: str = ""
     roles: dict[str, str] = {}  # noqa: RUF012 - never changed
     meanings: Sequence[ValueMeaning] = ()
+    table: dict[str, str] = {}  # noqa: RUF012 - never changed
+    earlier_tables: Sequence[tuple[tuple[str, str], ...]] = ()
 
 
 class _TitledColumn(NamedTuple):
@@ -42,9 +46,9 @@ class _TitledColumn(NamedTuple):
 class ListHeader:
     """The columns of a list's selected sheets. `keys` are the `value_key` of their names, in file order."""
 
-    def __init__(self, source: DecodedFile, sheets: Sequence[str]) -> None:
-        tables, _ = select_tables(source, SECTIONS, sheets)
-        headers = [find_titles(table, SECTIONS) for table in tables]
+    def __init__(self, source: DecodedFile, sheets: Sequence[str], vocabulary: ColumnVocabulary = SECTIONS) -> None:
+        tables, _ = select_tables(source, vocabulary, sheets)
+        headers = [find_titles(table, vocabulary) for table in tables]
         self.has_titles = headers[0] is not None
         row = tables[0].rows[headers[0].row_index if headers[0] else find_first_multi_cell_row(tables[0].rows)]
         self.digest = sha256("\n".join(map(value_key, row.cells)).rstrip().encode()).hexdigest()[:32]
@@ -64,7 +68,8 @@ class ListHeader:
         answered = {column for column, _, _ in record.meanings}
         # A list that has a column with meanings may have gained or lost any number of others.
         has_meanings = any(stored[column_id].name in answered for column_id in shared)
-        if 2 * len(shared) <= (min if has_meanings else max)(len(stored), len(self._columns)):
+        has_whole_table = bool(record.tables) and shared == stored.keys()
+        if 2 * len(shared) <= (min if has_meanings or has_whole_table else max)(len(stored), len(self._columns)):
             return 0
         return len(shared) / len(stored.keys() | self._columns.keys())
 
@@ -78,9 +83,13 @@ class ListHeader:
             is_reused = column_id not in self._columns and value_key(column.name) in self.keys
             current = self._columns.get(column_id, column._replace(name=f"({column.name})") if is_reused else column)
             new_names[column.name] = self._columns_by_key.setdefault(value_key(current.name), current).name
-        roles = zip_longest(new_names.values(), record.columns.split(",")[: len(new_names)], fillvalue="")
+        keys = list(map(value_key, new_names.values()))
+        roles = dict(zip_longest(keys, record.columns.split(",")[: len(keys)], fillvalue=""))
+        if not record.tables:
+            roles |= {key: UNUSED_OR_STATUS for key, role in roles.items() if role == IGNORED}
+        tables = [tuple((keys[index], role) for index, role in table if index < len(keys)) for table in record.tables]
         meanings = [ValueMeaning(new_names.get(name, name), value, meaning) for name, value, meaning in record.meanings]
-        return KeptAnswers(record, "", {value_key(name): role for name, role in roles}, meanings)
+        return KeptAnswers(record, "", roles, meanings, dict(*tables[:1]), tables[1:])
 
     def name_of(self, key: str) -> str:
         """Return the name of a column of this list, or of a record that was translated."""
@@ -89,28 +98,31 @@ class ListHeader:
     def roles_of(self, columns: str) -> dict[str, str]:
         """Return the role that a value of `--columns` gives to each column."""
         roles = zip_longest(self.keys, columns.split(",")[: len(self.keys)], fillvalue="")
-        return {key: role.strip() or IGNORED for key, role in roles}
+        return {key: UNUSED_OR_STATUS if role.strip() in ("", IGNORED) else role.strip() for key, role in roles}
 
-    def fill_record(
-        self, record: ImportAnswersSaved, roles: Mapping[str, str], meanings: Sequence[ValueMeaning], lists_exams: bool
-    ) -> ImportAnswersSaved:
+    def fill_record(self, record: ImportAnswersSaved, kept: KeptAnswers) -> ImportAnswersSaved:
         """Return a record with these answers, for the columns of this list and the missing ones that have answers."""
-        answered = {value_key(column) for column, _, meaning in meanings if meaning != NOTHING}
-        if not answered and not any(roles.values()):
-            return record
+        roles = {key: role for key, role in kept.roles.items() if role}
+        answered = {value_key(column) for column, _, meaning in kept.meanings if meaning != NOTHING}
+        tables = [tuple(kept.table.items()), *kept.earlier_tables][:TABLES_MAX]
+        if not (answered or roles or any(tables)):
+            return ImportAnswersSaved(record.header, record.faculty_ids)
         # Only their order tells apart columns with the same title, so the list's own columns come first.
-        keys = [key for key in dict.fromkeys((*self.keys, *roles)) if key in self.keys or key in answered or roles[key]]
+        needed = {*self.keys, *answered, *roles, *kept.table}
+        keys = [key for key in self._columns_by_key if key in needed]
+        indexes = {key: index for index, key in enumerate(keys)}
+        stored_tables = tuple(tuple((indexes[key], role) for key, role in table if key in indexes) for table in tables)
         titles = [self._columns_by_key[key].title for key in keys]
         names = dict(zip(keys, name_columns(titles), strict=True))
         return record._replace(
             columns=",".join(roles.get(key, "") for key in keys).rstrip(","),
             meanings=tuple(
                 (names.get(value_key(column), column), value, meaning)
-                for column, value, meaning in meanings
+                for column, value, meaning in kept.meanings
                 if value_key(column) in answered
             ),
             titles=tuple(titles),
-            lists_exams=lists_exams,
+            tables=stored_tables if any(tables) else (),
         )
 
 

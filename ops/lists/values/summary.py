@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 
 from ops.lists.files.diagnostics import UNUSED_COLUMN_WARNINGS, Diagnostic
 from ops.lists.files.tables import DecodedFile
-from ops.lists.request_rows import CODE, CRN, GROUP, NOTE, PROGRAM, WEEKDAYS
+from ops.lists.request_rows import CODE, CRN, GROUP, NOTE, PROGRAM, SKIP_FLAG, STATUS, WEEKDAYS
 from ops.lists.tables.cells import value_key, words_in
-from ops.lists.tables.columns import FROM, HOURS, IGNORED, LABELS, ROOM, TYPE
+from ops.lists.tables.columns import BUILDING, FROM, HOURS, IGNORED, LABELS, ROOM, TYPE
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.time_parser import mentions_time
 from ops.lists.values.meanings import COLUMN_RANGE, NOTHING, OTHER_VALUES, UNDECIDED, AppliedMeanings
@@ -150,7 +150,8 @@ def _count_values(
     is_answered = not meanings.by_column.keys().isdisjoint(indexes)
     has_unknown_rooms = bool(unknown_rooms) and table.extra_fields.get(indexes[0]) == ROOM
     is_unused = has_unknown_rooms or (
-        column.field == IGNORED and table.extra_fields.get(indexes[0], NOTE) in (NOTE, IGNORED)
+        column.field == IGNORED
+        and table.extra_fields.get(indexes[0], NOTE) in (NOTE, IGNORED, STATUS, SKIP_FLAG, BUILDING)
     )
     has_marks = column.field in WEEKDAYS or (column.field == LABELS and column.label is not None)
     may_be_unclear = bool(quoted) and column.field not in (IGNORED, PROGRAM, CODE, GROUP, CRN)

@@ -25,6 +25,7 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     digest = sha256(ascii(choices).encode())
     for request in requests:
         row = request._asdict() | {"stated": sorted(request.stated or ())}
+        del row["former_keys"]  # they depend on the log, which the first attempt has changed
         digest.update(ascii(row).encode())
     return digest.hexdigest()[:32]
 

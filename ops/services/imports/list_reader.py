@@ -12,7 +12,7 @@ from ops.lists.requests import RequestImport, TermDetails, read_requests
 from ops.lists.values.meanings import Answers
 from ops.services.imports.term_for_import import term_details
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL
 from projections.rooms.history.store import RequestHistory
 
 
@@ -34,13 +34,15 @@ class ListReader(NamedTuple):
     details: TermDetails
     saved_answers: Sequence[ImportAnswersSaved] | None
     keeps_titles: bool
+    keeps_tables: bool = False
 
     @staticmethod
     def for_term(history: RequestHistory | None, config: ClusterConfig | None, term: str) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
         level = 0 if history is None else history.directory.format_level
         saved_answers = history.directory.import_answers if history is not None and level >= POSITIONS_LEVEL else None
-        return ListReader(term, term_details(history, config, term), saved_answers, level >= SETTINGS_LEVEL)
+        details = term_details(history, config, term)
+        return ListReader(term, details, saved_answers, level >= SETTINGS_LEVEL, level >= TABLES_LEVEL)
 
     def read(
         self,
@@ -60,6 +62,7 @@ class ListReader(NamedTuple):
             details=self.details,
             saved_answers=self.saved_answers,
             keeps_titles=self.keeps_titles,
+            keeps_tables=self.keeps_tables,
             cross_listing=cross_listing,
             **options._asdict(),
         )

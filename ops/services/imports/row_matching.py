@@ -70,7 +70,7 @@ class TermRequests:
                 origin=booking.origin,
             )
             names = (section_name(program, requirements.group) for program in (booking.sent_program, booking.program))
-            for name in {*map(name_key, (*names, *requirements.further_names))}:
+            for name in {*map(name_key, (*names, *booking.registered_names, *requirements.further_names))}:
                 self._requests_by_name[name].append(request)
 
     @property
@@ -138,7 +138,8 @@ class TermRequests:
 
     def _candidate_requests(self, row: ImportedRequest) -> Sequence[TermRequest]:
         """Return the requests with a row's name. Cross-listed sections may belong to different faculties."""
-        same_name = self._requests_by_name.get(_section_name_key(row), ())
+        names = _section_name_key(row), *(name_key(name) for _, name in row.former_keys)
+        same_name: Sequence[TermRequest] = next(filter(None, map(self._requests_by_name.get, names)), ())
         return [
             candidate
             for candidate in same_name

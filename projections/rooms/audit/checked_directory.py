@@ -39,6 +39,7 @@ _LEVELS: Final = {
     ("Reinstated", 1): 1,
     ("ImportAnswersSaved", 1): 3,
     ("ImportAnswersSaved", 2): 4,
+    ("ImportAnswersSaved", 3): 5,
     ("ImportStarted", 2): 2,
     ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,

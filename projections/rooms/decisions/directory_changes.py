@@ -44,8 +44,10 @@ class _InvalidChange(Exception):
 def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
     """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
     transaction_id = command.transaction_id
-    has_titles = isinstance(command.change, events.ImportAnswersSaved) and bool(command.change.titles)
-    if state.directory.format_level < required_level(type(command.change), version=2 if has_titles else 1):
+    version = 1
+    if isinstance(command.change, events.ImportAnswersSaved):
+        version = 3 if command.change.tables else 2 if command.change.titles else 1
+    if state.directory.format_level < required_level(type(command.change), version=version):
         return ReadResult(not_activated_result(transaction_id))
     if isinstance(command.change, events.ErasureOrdered):
         return _order_erasure(state.directory, command, command.change)

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple, get_args
 
-from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, MOMENTS_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL
+from projections.rooms.directory.format_levels import (
+    DIRECTORY_LEVEL,
+    MOMENTS_LEVEL,
+    POSITIONS_LEVEL,
+    SETTINGS_LEVEL,
+    TABLES_LEVEL,
+)
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.event_declarations import event_type
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -93,8 +99,8 @@ class ImportStarted(NamedTuple):
     digest: str = ""
 
 
-@event_type(older_lengths=(4,), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL))
-@added_fields("titles", "lists_exams")
+@event_type(older_lengths=(4, 6), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL))
+@added_fields("titles", "lists_exams", later=[("tables",)])
 class ImportAnswersSaved(NamedTuple):
     """These faculties' lists with the header whose digest is `header` are read with these answers from now on.
 
@@ -103,6 +109,9 @@ class ImportAnswersSaved(NamedTuple):
 
     With `titles`, the answers also apply to similar lists, unless they differ in `lists_exams`. `columns` then has a
     role for each title, which is empty if none was chosen, and `header` is the digest of the first such list.
+
+    `tables` are kept even without answers. Each has (index of a title, role) in reading order. The first is the list's
+    whole table; the others have the roles that identified its rows earlier, newest first.
     """
 
     header: str
@@ -111,6 +120,7 @@ class ImportAnswersSaved(NamedTuple):
     meanings: tuple[tuple[str, str, str], ...] = ()
     titles: tuple[str, ...] = ()
     lists_exams: bool = False
+    tables: tuple[tuple[tuple[int, str], ...], ...] = ()
 
 
 @event_type(levels=(MOMENTS_LEVEL,))

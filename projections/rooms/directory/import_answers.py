@@ -15,6 +15,15 @@ ANSWERS_BYTES_MAX: Final = 48_000
 """The size of one header's answers as JSON, so that they fit in one message and one event."""
 
 HEADERS_PER_FACULTY_MAX: Final = 20
+TABLES_MAX: Final = 12
+
+ROOM_LISTS: Final = 0
+"""The faculty id of the answers for room lists. No faculty has it, so only operators can change them."""
+
+
+def has_answers(record: ImportAnswersSaved | None) -> bool:
+    """Return whether a user chose any of a record's contents."""
+    return record is not None and bool(record.columns or record.meanings)
 
 
 def are_within_limits(record: ImportAnswersSaved) -> bool:
@@ -24,10 +33,13 @@ def are_within_limits(record: ImportAnswersSaved) -> bool:
 
 def with_saved_answers(records: Sequence[ImportAnswersSaved], new: ImportAnswersSaved) -> list[ImportAnswersSaved]:
     """Return the kept answers after an event, newest first. A faculty with too many headers loses its oldest."""
-    result = [new] if new.columns or new.meanings else []
-    header_counts = Counter(new.faculty_ids if result else ())
+    result = [new] if has_answers(new) or new.tables else []
+    # Every list leaves a table. Those are counted separately, so that they displace no answers.
+    counts = {False: Counter[int](), True: Counter[int]()}
+    counts[has_answers(new)].update(new.faculty_ids if result else ())
     for record in records:
         remaining = set(record.faculty_ids).difference(new.faculty_ids if record.header == new.header else ())
+        header_counts = counts[has_answers(record)]
         header_counts.update(remaining)
         faculty_ids = tuple(sorted(number for number in remaining if header_counts[number] <= HEADERS_PER_FACULTY_MAX))
         if faculty_ids:

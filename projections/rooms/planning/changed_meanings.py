@@ -50,20 +50,30 @@ def find_reinterpreted_groups(
     """Yield each group of related rows and bookings from the same source, if their meanings differ."""
     if not any(row.origin.meanings for row in rows) and not any(booking.origin.meanings for booking in bookings):
         return
+    for group_rows, group_bookings in find_groups(rows, bookings, _source_keys, are_related):
+        if {row.origin.meanings for row in group_rows} != {booking.origin.meanings for booking in group_bookings}:
+            yield group_rows, group_bookings
+
+
+def find_groups(
+    rows: Sequence[_Row],
+    bookings: Sequence[TermBooking],
+    keys_of: Callable[[Listed], Sequence[str]],
+    are_related: Callable[[Listed, Listed], bool],
+) -> Iterator[tuple[list[_Row], list[TermBooking]]]:
+    """Yield each group of related rows and bookings that common keys connect."""
     bookings_by_source = defaultdict[str, list[TermBooking]](list)
     for booking in bookings:
-        for key in _source_keys(booking):
+        for key in keys_of(booking):
             bookings_by_source[key].append(booking)
     group_of: dict[TermBooking, tuple[list[_Row], list[TermBooking]]] = {}
     for row in rows:
         group_rows, group_bookings = group = [row], list[TermBooking]()
-        for key in _source_keys(row):
+        for key in keys_of(row):
             for booking in bookings_by_source.get(key, ()):
                 if group_of.get(booking) is not group and are_related(row, booking):
                     earlier_rows, earlier_bookings = group_of.get(booking, ([], [booking]))
                     group_rows[:0] = earlier_rows
                     group_bookings += earlier_bookings
                     group_of.update(dict.fromkeys(earlier_bookings, group))
-    for group_rows, group_bookings in {id(group): group for group in group_of.values()}.values():
-        if {row.origin.meanings for row in group_rows} != {booking.origin.meanings for booking in group_bookings}:
-            yield group_rows, group_bookings
+    yield from {id(group): group for group in group_of.values()}.values()

@@ -8,7 +8,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, section_nam
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 
-@added_fields("row_id", "stated", "members", later=[("room", "keeps_room"), ("meanings", "sources")])
+@added_fields("row_id", "stated", "members", later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",)])
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
 
@@ -21,6 +21,8 @@ class ImportedRequest(NamedTuple):
     - `members`: for a cross-listed class, the faculty id and enrollment of each section, in the order of `names`
     - `room`: the room that the row names, if it needs only one. `keeps_room` means that it should get that room
     - `meanings`, `sources`: as in `Origin`
+    - `former_keys`: its faculty id and name under earlier tables of columns. A row without meeting times has its
+      transaction id instead of its name
     """
 
     line: int
@@ -37,6 +39,7 @@ class ImportedRequest(NamedTuple):
     keeps_room: bool = False
     meanings: tuple[str, ...] = ()
     sources: tuple[str, ...] = ()
+    former_keys: tuple[tuple[int, str], ...] = ()
 
     @property
     def key(self) -> tuple[int, str]:

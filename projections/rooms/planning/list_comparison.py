@@ -235,7 +235,7 @@ class ListComparison:
         return RowComparison(request)
 
     def _replace_reinterpreted_untimed_rows(self, state: WriteModel, unpaired: Sequence[TermBooking]) -> None:
-        """Let a row without meeting times replace its booking if a meaning has given the row another id."""
+        """Let a row without meeting times replace its booking if a meaning or a role has given the row another id."""
         own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
         bookings = [booking for booking in own if booking.request.key not in self._untimed_keys]
         active_keys, rows = {booking.request.key for booking in own}, []
@@ -244,7 +244,15 @@ class ListComparison:
             if active_keys.isdisjoint(used_keys(state, *request.key)):
                 origin = Origin.from_stored((request.fit or ANY).origin) or Origin(ANY)
                 rows.append(ListRow(index, request, request.names, origin))
-        for group_rows, group_bookings in find_reinterpreted_groups(rows, bookings, have_same_hours):
+        by_key, groups, other_rows = {booking.request.key: booking for booking in bookings}, [], []
+        for row in rows:
+            keys = [key for former in row.request.former_keys for key in used_keys(state, *former) if key in by_key]
+            if keys:
+                groups.append(([row], [by_key.pop(keys[0])]))
+            else:
+                other_rows.append(row)
+        groups += find_reinterpreted_groups(other_rows, [*by_key.values()], have_same_hours)
+        for group_rows, group_bookings in groups:
             for row, booking in zip(group_rows, group_bookings, strict=False):
                 changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
                 comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)

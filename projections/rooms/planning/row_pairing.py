@@ -5,21 +5,24 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from itertools import product
+from itertools import chain, product
+from operator import attrgetter
 from typing import Final, TypeAlias
 
 from projections.rooms.domain.meeting_times import hours_overlap, meetings
-from projections.rooms.domain.name_matching import course_key
+from projections.rooms.domain.name_matching import course_key, name_key
 from projections.rooms.domain.origin import MEANS_WEEKS, Origin
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_meanings import (
+    find_groups,
     find_reinterpreted_groups,
     have_same_hours,
     may_share_meetings,
+    source_key,
 )
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
-from projections.rooms.planning.row_identity import RowIds, has_become_exam_or_course, is_renamed
+from projections.rooms.planning.row_identity import Listed, RowIds, has_become_exam_or_course, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.planning.unstated_fields import keeps_dates, kept_values, states_field
 
@@ -102,6 +105,7 @@ class RowPairing:
         for bookings in (active, ended):
             if bookings is ended:
                 self._pair_by_equal_key(ended, _weekly_key, self._is_unchanged)
+            self._pair_under_former_names(bookings)
             for test in (have_same_hours, may_share_meetings):
                 unpaired = self._unpaired_bookings(bookings)
                 for rows, group in find_reinterpreted_groups(self._rows, unpaired, test):
@@ -124,6 +128,36 @@ class RowPairing:
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         listed = [booking for booking in ended if booking.request.faculty_id in self.faculty_ids]
         self._pair_unambiguous_matches(listed, ids.stable_id, _may_be_same_activity)
+
+    def _pair_under_former_names(self, bookings: Sequence[TermBooking]) -> None:
+        """Pair rows with the bookings that were made from them while their columns had other roles."""
+        if not any(row.request.former_keys for row in self._rows):
+            return
+        for test in (_have_same_demand, have_same_hours, may_share_meetings, _have_same_room_counts):
+            unpaired = self._unpaired_bookings(bookings)
+            for rows, group in find_groups(self._rows, unpaired, _former_name_keys, test):
+                if all(len(item.names) == 1 for item in chain[Listed](rows, group)):
+                    if len(rows) == len(group) or test in (_have_same_demand, have_same_hours):
+                        for row, booking in zip(rows, group, strict=False):
+                            self._pair_reinterpreted([row], [booking])
+                    else:
+                        self._pair_reinterpreted(rows, group)
+                elif test is not _have_same_demand:
+                    self._pair_renamed_classes(rows, group)
+
+    def _pair_renamed_classes(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> None:
+        """Replace cross-listed classes, because an amendment can rename only their first section."""
+        names = {name_key(name) for row in rows for _, name in row.request.former_keys}
+        for booking in bookings:
+            if not booking.is_active:
+                for row in rows:
+                    self._pair(row, booking)
+            elif names.issuperset(map(name_key, booking.names)):
+                self._replace(rows, booking)
+            else:  # releasing it would cost a section that the list does not mention its room
+                self.paired.add(booking)
+                for row in rows:
+                    row.candidates = [*row.candidates, booking]
 
     def _pair_reinterpreted(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> None:
         """Pair rows with the bookings that were made from them under other meanings."""
@@ -459,6 +493,24 @@ class _Successors:
         has_size = row.origin.seats >= booking.origin.seats and room_kind(row) == room_kind(booking)
         overlaps = _is_same_activity(row, booking) and hours_overlap(booking.outcome.hours, row.origin.times.times)
         return has_name and has_size and overlaps
+
+
+def _former_name_keys(item: Listed) -> list[str]:
+    """Return the keys of a booking's names, or of the names that a row no longer has."""
+    keys = [(item.request.faculty_id, name) for name in item.names]
+    if isinstance(item, ListRow):
+        own_keys = {*keys, *zip((faculty_id for faculty_id, _ in item.origin.members), item.names, strict=False)}
+        keys = [key for key in item.request.former_keys if key not in own_keys]
+    return [source_key(*key, is_short=is_short_event(item.origin.times)) for key in keys]
+
+
+def _have_same_room_counts(row: Listed, booking: Listed) -> bool:
+    return row.request.room_counts == booking.request.room_counts
+
+
+def _have_same_demand(row: Listed, booking: Listed) -> bool:
+    demand = attrgetter("origin.times", "origin.seats", "origin.row_id", "origin.room", "request.room_counts")
+    return demand(row) == demand(booking)
 
 
 def _has_become_exam_or_course(row: ListRow, booking: TermBooking) -> bool:

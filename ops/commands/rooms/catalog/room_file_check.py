@@ -25,6 +25,7 @@ from ops.text.output_formats import JSON, TABLE
 @click.command()
 @click.argument("file", type=FILE_THERE)
 @room_list_options
+@click.option("--forget-answers", is_flag=True, help="Ignore the kept meanings and columns.")
 @cluster_options
 @output_option(TABLE, JSON)
 def check(
@@ -45,7 +46,8 @@ def check(
       aulario room check rooms.csv --column "Size=seats" --value "Use:Workshop=lab"
       aulario room check rooms.xlsx --sheet "Building A" --sheet "Building B"
     """
-    room_import = read_room_file(file, load_faculty_names(cluster.directory, cluster.config_file), **read_options)
+    faculties = load_faculty_names(cluster.directory, cluster.config_file)
+    room_import = read_room_file(file, faculties, cluster=cluster, **read_options)
     if output == JSON:
         print_json(
             {

@@ -79,6 +79,7 @@ from ops.text.import_plans import section_name, unrelated_list_warning
 from ops.text.output_formats import JSON
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import get_translations
+from projections.rooms.directory.import_answers import has_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -193,7 +194,7 @@ def _describe_what_will_be_sent(parsed_file: RequestImport, preview: ListPreview
     """Describe what would be sent, for the confirmation prompt."""
     requests = format_count(len(parsed_file.requests if preview is None else preview.rows_to_send), "request")
     consequences = _summarize_preview(preview) if parsed_file.has_hours else ""
-    answers = "the answers and " if parsed_file.answers_to_save else ""
+    answers = "the answers and " if has_answers(parsed_file.answers_to_save) else ""
     return f"{answers}{requests} for term {printable_text(term)}{consequences}"
 
 
@@ -303,7 +304,7 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
         print_json_results(report, _read_stored_receipts(submission.preview, cluster))
     else:
         print_results(report, submission, time.monotonic() - start_s)
-    if submission.unsaved_answers and not submission.is_halted:
+    if has_answers(submission.unsaved_answers) and not submission.is_halted:
         echo("could not keep the answers with a program's key; give them again with the next list", err=True)
     if job.mismatches:
         echo(f"{format_count(len(job.mismatches), 'request')} did not get the previewed result", err=True)

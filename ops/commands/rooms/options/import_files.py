@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import redirect_stdout
+from contextlib import redirect_stdout, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
 import click
 
-from nodes.config.cluster import single_host_config
+from es.errors import LogError
+from nodes.config.cluster import ConfigError, single_host_config
+from ops.commands.log.command_log import local_log
 from ops.commands.rooms.options.answer_options import answer_options
 from ops.commands.rooms.options.column_output import column_option_hint, print_column_table, print_option_hints
 from ops.commands.terminal.options import columns_option, sheet_option
@@ -82,13 +84,18 @@ def read_room_file(
     faculties: Mapping[int, str],
     *,
     ask: bool = False,
+    cluster: ClusterOptions | None = None,
+    forget_answers: bool = False,
     kinds: Iterable[tuple[str, str]],
     roles: Sequence[tuple[str, str]],
     meanings: Sequence[ValueMeaning],
     **options: Any,
 ) -> RoomImport:
     """Read a room file with the values of `room_list_options`. Raise OperationError if it cannot be parsed."""
-    answers = Answers(meanings, roles=roles)
+    answers = Answers(meanings, forgets=forget_answers, roles=roles)
+    if cluster is not None:
+        with suppress(OperationError, ConfigError, LogError, PermissionError):  # this machine may have no log
+            options["directory"] = local_log(cluster).current().directory
     read = partial(read_rooms, kinds=dict(kinds), faculties=faculties, answers=answers, **options)
     return read_import_file(path, read, ROOMS.roles, ask=ask)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -39,6 +38,7 @@ from ops.config.command_lines import pasteable_command, pasteable_option
 from ops.errors import REFUSED, OperationError
 from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
+from ops.services.server_requests import send_directory_change
 from ops.services.terms.opening import (
     RoomListEffects,
     TermRoomList,
@@ -84,6 +84,7 @@ def _parse_rename(value: str) -> tuple[str, str]:
 @click.argument("name", metavar="TERM", type=NAME)
 @click.option("--rooms", "file", type=FILE_THERE, required=True, metavar="FILE", help="A CSV file or spreadsheet.")
 @room_list_options
+@click.option("--forget-answers", is_flag=True, help="Drop the kept meanings and columns.")
 @click.option(
     "--renamed",
     type=_parse_rename,
@@ -126,7 +127,7 @@ def open_term(
     """
     config = current_configuration(cluster, local_log(cluster))
     faculties = config.faculty_names()
-    room_import = read_room_file(file, faculties, ask=not yes, **read_options)
+    room_import = read_room_file(file, faculties, ask=not yes, cluster=cluster, **read_options)
     if output != JSON:
         print_room_file_summary(file, room_import)
     if room_import.catalog is None:
@@ -154,17 +155,21 @@ def open_term(
         *pasteable_room_options(room_import, **read_options),
         *(pasteable_option("--renamed", f"{old}={new}") for old, new in renamed),
         "--keep-allocations" if keep_allocations else "",
+        "--forget-answers" if read_options["forget_answers"] else "",
         "--yes",
         cluster_flags,
         principal_retry_option(principal),
     )
-    send_and_print_reply(
-        config,
-        request,
-        principal,
-        ReplyOptions(retry_command, cluster, output),
-        partial(_read_change_details, cluster, name),
-    )
+
+    def finish(receipt: Receipt | None) -> ReplyDetails:
+        if room_import.answers_to_save is not None:
+            try:
+                send_directory_change(config, room_import.answers_to_save, principal, "keep the answers")
+            except OperationError as error:  # the term has its rooms, which the exit status reports
+                echo(f"warning: {error}; to keep the answers, run `{retry_command}`", err=True)
+        return _read_change_details(cluster, name, receipt)
+
+    send_and_print_reply(config, request, principal, ReplyOptions(retry_command, cluster, output), finish)
 
 
 def _preview_on_local_log(rooms: TermRoomList, cluster: ClusterOptions) -> RoomListEffects | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
-from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
+from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX, ROOM_LISTS
 from tests.unit.rooms.directory.office import grant, holder_of
 
 ANSWERS = ImportAnswersSaved("header", (1, 2), "", (("Type", "p", "lab"),))
@@ -41,3 +41,22 @@ def test_faculty_with_too_many_headers_loses_only_its_oldest(office):
         office.change(ANSWERS._replace(header=str(number), faculty_ids=(1,)))
     owners = [record.faculty_ids for record in office.directory.import_answers]
     assert owners == [(1,)] * HEADERS_PER_FACULTY_MAX + [(2,)]
+
+
+TABLE = ImportAnswersSaved("table", (1,), titles=("Course",), tables=(((0, "program"),),))
+
+
+def test_tables_need_level_5_and_displace_no_answers(office):
+    office.change(FormatLevelRaised(4))
+    office.change(ANSWERS)
+    assert office.change(TABLE) == "NOT_ACTIVATED"
+    office.change(FormatLevelRaised(5))
+    for number in range(HEADERS_PER_FACULTY_MAX + 1):
+        office.change(TABLE._replace(header=str(number)))
+    assert office.directory.import_answers[HEADERS_PER_FACULTY_MAX:] == [ANSWERS]
+
+
+def test_coordinator_cannot_answer_for_room_lists(office):
+    office.change(FormatLevelRaised(5))
+    coordinator = holder_of(office.add(grant("ana", "program:1/*")))
+    assert office.change(TABLE._replace(faculty_ids=(ROOM_LISTS,)), coordinator) == "FORBIDDEN"

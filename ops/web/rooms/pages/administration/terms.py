@@ -145,6 +145,7 @@ def build_routes(
                 sheets=file.sheets,
                 faculties=config.faculty_names(),
                 answers=file.answers,
+                directory=follower.history.directory,
             )
         except InvalidImportFile as invalid:
             error = f"{file.name}: {import_error_in_words(invalid, translate)}"
@@ -209,6 +210,11 @@ def build_routes(
             source = str(form.get("reglas", ""))
             if failure := await start_as_draft(request, sender, follower.history, upload.term, rooms.catalog, source):
                 return failure
+        if (answers := upload.room_import.answers_to_save) is not None:
+            action = PageAction(request, "kept the answers for a room list", term=upload.term)
+            answer = await action.send(sender, DirectoryRequest(str(uuid4()), answers), plan.role)
+            if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
+                return redirect_with_refusal(request.url.path, answer, translations_for(request))
         return RedirectResponse(day_url(upload.term, None), 303)
 
     async def show_close_term_form(request: Request) -> Response:

@@ -1,0 +1,138 @@
+"""Internal: read a list through its kept table of columns, and name its rows as earlier tables did."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from ops.lists.courses.roomless_rows import is_undecided
+from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.tables import DecodedFile, SourceRow
+from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.request_rows import (
+    CRN,
+    DETAIL,
+    EXTRA_FIELDS,
+    GROUP,
+    NAME_ROLES,
+    REQUEST_COLUMNS,
+    ROW_ID,
+    SECTIONS,
+    SKIP_FLAG,
+    STATUS,
+    WEEKDAYS,
+    RequestRowParser,
+)
+from ops.lists.request_table import find_request_table
+from ops.lists.tables.cells import value_key
+from ops.lists.tables.columns import ADDED, FACULTY, FROM, HOURS, IGNORED, SUGGESTED, cell_at
+from ops.lists.tables.table_detection import DetectedTable, find_table
+from ops.lists.values.column_meanings import with_meanings
+from projections.rooms.domain.requirements import section_name
+from projections.rooms.planning.import_ids import TransactionIds
+
+_IDENTIFYING_ROLES: Final = (*NAME_ROLES, CRN, ROW_ID)
+_CUMULATIVE_ROLES: Final = (STATUS, SKIP_FLAG, DETAIL)
+"""A second column with one of these roles does not repeat the first: `Mode` and `Status` skip different rows."""
+
+
+def roles_to_keep(table: DetectedTable) -> dict[str, str]:
+    """Return a table as the log keeps it. An empty column has no role yet, unless the user chose one."""
+    roles = table.roles
+    for index, key in enumerate(map(value_key, table.names)):
+        is_open = index not in table.fixed_roles and roles[key] not in (STATUS, SKIP_FLAG)
+        # In a name, even `TBA` counts.
+        cells = (cell_at(row, index) for row in table.rows)
+        if is_open and (not any(cells) if roles[key] in _IDENTIFYING_ROLES else all(map(is_undecided, cells))):
+            roles[key] = ""
+        elif table.fixed_roles.get(index) == SUGGESTED + ADDED:
+            roles[key] = ADDED
+    return roles
+
+
+def suggest_roles(source: DecodedFile, options: ListOptions) -> dict[str, str]:
+    """Return the table with which a list would be read, or an empty one if the list would be refused."""
+    try:
+        return roles_to_keep(find_request_table(source, options)[0])
+    except InvalidImportFile:
+        return {}
+
+
+def has_times(table: Mapping[str, str]) -> bool:
+    return not {HOURS, FROM, *WEEKDAYS}.isdisjoint(table.values())
+
+
+def identifying_roles(table: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    """Return the part of a table by which rows find their bookings. Without meeting times, that is the whole demand."""
+    if has_times(table):
+        return tuple((key, role) for key, role in table.items() if role in (*NAME_ROLES, FACULTY))
+    return tuple((key, role) for key, role in table.items() if role not in ("", IGNORED, ADDED, *EXTRA_FIELDS))
+
+
+def with_kept_table(
+    source: DecodedFile, options: ListOptions, table: Mapping[str, str], names: Mapping[str, str]
+) -> tuple[ListOptions, list[Diagnostic]]:
+    """Return options that fix the roles which the user left open, and a note for each new column that may matter."""
+    roles = {key: options.roles.get(key) or (role and SUGGESTED + role) for key, role in table.items()}
+    roles |= {key: role for key, role in options.roles.items() if key not in roles}
+    new_keys, notes = [key for key in names if not roles.get(key)], []
+    suggestions = suggest_roles(source, replace(options, roles=roles)) if new_keys else {}
+    present_roles = {roles[key].removeprefix(SUGGESTED) for key in names}
+    for key in filter(suggestions.get, new_keys):
+        role = suggestions[key]
+        if role in _IDENTIFYING_ROLES:
+            # It may succeed a column that is gone. For a name, a person must then confirm the import.
+            is_used = role not in present_roles and any(table[old] == role for old in table.keys() - names.keys())
+        else:
+            is_used = role != IGNORED and (role not in present_roles or role in _CUMULATIVE_ROLES or key in table)
+        roles[key] = SUGGESTED + (role if is_used else ADDED)
+        if role != IGNORED:
+            notes.append(Diagnostic("new_role" if is_used else "unused_column", (names[key],)))
+    return replace(options, roles=roles), notes
+
+
+def find_former_keys(
+    source: DecodedFile, options: ListOptions, table: DetectedTable, *, has_hours: bool
+) -> Mapping[SourceRow, Sequence[tuple[int, str]]]:
+    """Return each row's `ImportedRequest.former_keys`."""
+    keys = defaultdict[SourceRow, list[tuple[int, str]]](list)
+    for earlier in options.earlier_tables:
+        if earlier == identifying_roles(roles_to_keep(table)):
+            continue
+        roles = dict(earlier) | {key: IGNORED for key in table.roles if key not in dict(earlier)}
+        try:
+            former = find_table(source, SECTIONS if has_hours else REQUEST_COLUMNS, None, options.sheets, roles)
+            former = with_meanings(former, options.meanings, options.kept_meanings)
+        except InvalidImportFile:  # the list no longer has the columns of this name
+            continue
+        parser = RequestRowParser(former, options.faculties, options.faculty_id, options.details.timed_programs)
+        ids = TransactionIds(options.term)
+        for row in former.rows:
+            row_keys = keys[former.source_rows(row)[0]]
+            if has_hours and (faculty_id := parser.faculty_id(row)) is not None:
+                row_keys.append((faculty_id, section_name(parser.program(row), former.cell(row, GROUP))))
+            elif not has_hours and (parsed_row := parser.parse(row, Diagnostics())):
+                row_keys.append((parsed_row.faculty_id, ids.id_of(parsed_row)))
+    return keys
+
+
+def with_new_names(
+    details: TermDetails,
+    table: DetectedTable,
+    parser: RequestRowParser,
+    former_keys: Mapping[SourceRow, Sequence[tuple[int, str]]],
+) -> TermDetails:
+    """Return a term's details such that renamed sections are combined and divided as their bookings are."""
+    combined, divided, parts = {*details.cross_listed_sections}, {*details.divided_sections}, {**details.booked_parts}
+    for row in table.rows:
+        name = section_name(parser.program(row), table.cell(row, GROUP))
+        for faculty_id, former_name in former_keys.get(table.source_rows(row)[0], ()):
+            for names in (combined, divided):
+                if former_name in names:
+                    names.add(name)
+            if (faculty_id, former_name) in parts:
+                parts.setdefault((faculty_id, name), parts[faculty_id, former_name])
+    details = details._replace(cross_listed_sections=frozenset(combined), divided_sections=frozenset(divided))
+    return details._replace(booked_parts=parts)

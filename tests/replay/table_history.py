@@ -1,0 +1,20 @@
+"""The part of the stored sample log that has lists' tables of columns."""
+
+from __future__ import annotations
+
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
+from tests.replay.third_level_history import OPERATOR, ROOT
+
+TABLES = ((1, "program"), (0, "instructor"), (2, "hours"), (3, "+")), ((0, "program"), (1, "program"))
+SECTION_ANSWERS = ImportAnswersSaved(
+    "c3" * 16, (1,), "instructor", (), ("Nombre", "Ramo", "Horario", "Carrera"), False, TABLES
+)
+ROOM_ANSWERS = ImportAnswersSaved(
+    "d4" * 16, (0,), "", (("Use", "tp", "lab"),), ("Room", "Use"), False, (((0, "room"), (1, "-")),)
+)
+
+
+def add_table_history(driver):
+    for change in (FormatLevelRaised(5), SECTION_ANSWERS, ROOM_ANSWERS):
+        assert driver.do(ChangeDirectory("tables", change, OPERATOR, ROOT)).status == "ACCEPTED"

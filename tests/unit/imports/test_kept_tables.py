@@ -1,0 +1,206 @@
+"""A list is read only through its table of columns, which the log keeps."""
+
+from __future__ import annotations
+
+import pytest
+
+from ops.lists.rooms import read_rooms
+from ops.lists.values.meanings import Answers, ValueMeaning
+from projections.rooms.directory.events import FormatLevelRaised
+from tests.unit.imports.kept_tables import TableRegistrar, with_column
+
+PLAIN = "Course,Section,Hours\nArt,A,Mo 8-9\nLaw,A,Mo 8-9\n"
+NAMED = "Nombre,Course,Section,Hours\nAna,Art,A,Mo 8-9\nEva,Law,A,Mo 8-9\n"
+BOTH, UNCHANGED = ["Art A", "Law A"], ["unchanged"] * 2
+
+
+@pytest.fixture
+def registrar():
+    return TableRegistrar()
+
+
+@pytest.mark.parametrize("title", ["XL Cap", "XL Act", "XL Rem", "Cross List Max"])
+def test_counts_of_a_cross_listing_link_no_sections(registrar, title):
+    assert not registrar.answer(with_column(PLAIN, title, 40, 40)).combinable_listings
+
+
+@pytest.mark.parametrize(
+    ("title", "role", "cells"),
+    [
+        ("XListings", "cross_listing", ("40", "40")),
+        ("Room", "room", ("plain", "plain")),
+        ("Status", "status", ("Open", "Cancelled")),
+        ("Cancelled", "skip_flag", ("N", "Y")),
+        ("Campus", "building", ("Main", "Online")),
+    ],
+)
+def test_column_that_combines_or_skips_has_a_role_that_can_be_changed(registrar, title, role, cells):
+    text = with_column(PLAIN, title, *cells)
+    registrar.answer(text)
+    assert registrar.roles()[title] == role
+    registrar.answer(text, **{title: "-"})
+    registrar.load(text, cross_listed=True)
+    assert registrar.booked() == BOTH
+    assert TableRegistrar().load(with_column(PLAIN, "Zeta", *cells), cross_listed=True, Zeta=role) == ["new"]
+
+
+def test_unused_cells_keep_equal_rows_apart(registrar):
+    text = "Course,Hours,Zeta\nArt,Mo 8-9,a\nArt,Mo 8-9,b\n"
+    assert (registrar.load(text), registrar.load(text)) == (["new"] * 2, UNCHANGED)
+
+
+def test_status_survives_a_dash_in_columns_and_in_older_answers():
+    registrar, text = TableRegistrar(level=4), with_column(PLAIN, "Status", "Open", "Cancelled")
+    assert len(registrar.answer(text, columns="program,group,hours,-").requests) == 1
+    assert not registrar.answer(text, Status="-").answers_to_save.tables
+    registrar.change(FormatLevelRaised(5))
+    assert [len(registrar.answer(text).requests) for _ in range(2)] == [1, 1]
+
+
+def test_repeated_row_stays_one_class_despite_a_dash_for_its_room(registrar):
+    text = "Course,Hours,Room,Zeta\nArt,Mo 8-9,plain,a\nArt,Mo 8-9,plain,b\n"
+    assert registrar.load(text, columns="program,hours,-,-") == ["new"]
+
+
+def test_new_roles_are_not_kept_before_level_5():
+    registrar = TableRegistrar(level=4)
+    assert registrar.answer(with_column(PLAIN, "Zeta", "N", "Y"), Zeta="skip_flag").answers_to_save is None
+    assert "answers_not_kept" in registrar.notes()
+
+
+@pytest.mark.parametrize("was_empty", [False, True])
+@pytest.mark.parametrize(
+    ("title", "cell", "role"), [("Weeks", "1-7", "weeks"), ("Cupo", 20, "seats"), ("Carrera", "Civil", "-")]
+)
+def test_new_column_gets_a_lacking_role_but_joins_no_name(registrar, was_empty, title, cell, role):
+    registrar.load(with_column(PLAIN, title, "", "") if was_empty else PLAIN)
+    registrar.load(text := with_column(PLAIN, title, cell, cell))
+    assert (registrar.roles()[title], registrar.booked()) == (role, BOTH)
+    assert registrar.notes()["unused_column" if role == "-" else "new_role"] == (title,)
+    assert registrar.answer(text).answers_to_save is None
+
+
+def test_new_status_skips_rows_beside_an_earlier_one(registrar):
+    registrar.answer(text := with_column(PLAIN, "Type", "Lecture", "Lab"))
+    assert len(registrar.answer(with_column(text, "Status", "Open", "Cancelled")).requests) == 1
+
+
+def test_kept_table_repeats_the_warnings_about_unused_columns(registrar):
+    text = with_column(PLAIN, "Second slot", "Tu 14:00-16:00", "We 14:00-16:00")
+    assert registrar.answer(text).notes == registrar.answer(text).notes != []
+
+
+def test_only_the_first_preview_points_out_a_joined_name(registrar):
+    registrar.answer(NAMED)
+    assert registrar.notes() == {"joined_name": ("Nombre, Course", "Ana Art")}
+    registrar.answer(NAMED)
+    assert registrar.notes() == {"kept_columns": ()}
+
+
+def test_list_without_a_column_of_the_name_needs_one_confirmation(registrar):
+    registrar.answer(NAMED)
+    assert [note.values for note in registrar.answer(PLAIN).unusable_answers] == [("Nombre",)]
+    assert not registrar.answer(PLAIN).unusable_answers
+    assert registrar.answer(NAMED).requests[0].program == "Ana Art"
+
+
+@pytest.mark.parametrize("level", [4, 5])
+@pytest.mark.parametrize("event", ["none", "undo", "interruption", "second correction"])
+def test_corrected_role_renames_the_bookings(level, event):
+    registrar = TableRegistrar(level)
+    registrar.load(NAMED)
+    registrar.change(FormatLevelRaised(5))
+    if event == "second correction":
+        registrar.answer(NAMED, Section="-")
+    registrar.answer(NAMED, Nombre="instructor", Section="group")
+    if event in ("none", "undo"):
+        registrar.send("")
+    if event == "undo":
+        registrar.undo()
+        assert registrar.booked() == ["Ana Art A", "Eva Law A"]
+    registrar.load(NAMED.replace("8-9", "10-11"))
+    assert (registrar.booked(), registrar.count("Reserved")) == (BOTH, 2)
+
+
+def test_forgotten_and_temporary_tables_still_find_their_bookings(registrar):
+    registrar.load(NAMED, columns="-,program,group,hours")
+    for answers in ({}, {"Nombre": "-"}, {"forgets": True}):
+        assert registrar.load(NAMED, **answers) == ["changed"] * 2
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Nombre,Course,Section,Hours\nAna,Art,A,Mo 8-9\nEva,Art,A,Tu 8-9\n",
+        "Nombre,Course,Classrooms\nAna,Art,1\n",
+        with_column(NAMED, "Room", "plain", "plain"),
+    ],
+    ids=["joined rows", "no times", "cross-listed"],
+)
+def test_corrected_role_replaces_what_cannot_be_renamed(registrar, text):
+    registrar.load(text, cross_listed=True)
+    registrar.load(text, Nombre="instructor", Course="program")
+    assert [name[:3] for name in registrar.booked()] == ["Art"]
+    assert registrar.load(text) == ["unchanged"]
+
+
+def test_correction_neither_revives_a_released_row_nor_loses_an_unclear_one(registrar):
+    registrar.load(NAMED)
+    registrar.release(0)
+    registrar.load(NAMED.replace("Law,A,Mo", "Law,A,Xq"), Nombre="instructor")
+    assert (registrar.booked(), list(registrar.report.missing_bookings)) == (["Eva Law A"], [])
+
+
+def test_two_lists_from_before_the_upgrade_book_nothing_twice():
+    registrar, other = TableRegistrar(level=4), "Course,Section,Hours\nZoo,A,Tu 8-9\n"
+    for level in (4, 5):
+        registrar.change(FormatLevelRaised(level))
+        registrar.load(other)
+        registrar.load(NAMED)
+    assert len(registrar.booked()) == 3
+
+
+def test_exams_do_not_inherit_the_table_of_the_classes(registrar):
+    registrar.load(with_column(PLAIN, "Exam Date", "2026-12-15", "2026-12-16"))
+    assert registrar.load("Course,Section,Hours,Exam Date\nArt,A,10:00-12:00,2026-12-15\n") == ["new"]
+
+
+def test_sections_that_share_an_unknown_place_stay_together(registrar):
+    registrar.load(with_column(PLAIN, "Location", "plain", "plain"), cross_listed=True)
+    assert registrar.load(with_column(PLAIN, "Location", "Old Mill", "Old Mill")) == ["unchanged"]
+
+
+def test_faculty_without_a_table_takes_that_of_the_list(registrar):
+    registrar.answer(with_column(NAMED, "Faculty", 1, 1), Nombre="instructor")
+    for faculties in ((1, 2), (2, 2)):
+        imported = registrar.answer(with_column(NAMED, "Faculty", *faculties))
+        assert (imported.requests[1].program, imported.unusable_answers) == ("Law", [])
+
+
+def test_faculties_with_different_names_need_a_decision(registrar):
+    registrar.answer(with_column(NAMED, "Faculty", 1, 1), Nombre="instructor")
+    registrar.answer(with_column(NAMED, "Faculty", 2, 2))
+    assert registrar.answer(with_column(NAMED, "Faculty", 1, 2)).unusable_answers[0].code == "other_columns"
+
+
+def test_table_passes_no_meanings_to_another_faculty(registrar):
+    registrar.answer(with_column(NAMED, "Faculty", 1, 1), "Nombre:Eva=skip")
+    registrar.answer(with_column(NAMED, "Faculty", 1, 2))
+    assert [len(registrar.answer(with_column(NAMED, "Faculty", each, each)).requests) for each in (1, 2)] == [1, 2]
+
+
+def test_room_list_keeps_roles_meanings_and_kinds(registrar):
+    def read(text, **options):
+        return read_rooms(text.encode(), directory=registrar.history.directory, **options)
+
+    text = "Room,Size,Type,Open\nB1,40,TD,Y\nP1,24,TP,Y\nX1,40,TD,N\n"
+    answers = Answers([ValueMeaning("Open", "N", "skip")], roles=[("Size", "seats")])
+    first = read(text, answers=answers, kinds={"TP": "lab"})
+    registrar.change(first.answers_to_save)
+    assert (read(text).rooms, read(text).answers_to_save) == (first.rooms, None)
+    assert read("Name," + text.replace("\n", "\nx,")[:-2]).rooms == first.rooms
+    assert read(text, kinds={"TP": "classroom"}).rooms[1].kind == "classroom"
+    assert [problem.code for problem in read(text + "Z1,9,TD,Soon\n").problems] == ["new_value"]
+    assert [problem.code for problem in read(text.replace("Open", "Zeta")).problems] == ["missing_room_column"]
+    registrar.change(read(text, answers=Answers(forgets=True)).answers_to_save)
+    assert len(read(text).rooms) == 3
