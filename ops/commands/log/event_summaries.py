@@ -138,6 +138,8 @@ def _describe_field(name: str, value: Any) -> str:
             return f"faculties {join_names([f'{faculty_id} {faculty}' for faculty_id, faculty in value])}"
         case "faculty_ids", _:
             return f"faculties {' '.join(map(str, value))}"
+        case "tables", _:
+            return f"roles {','.join(role for _, role in sorted(value[0]))}"
         case "asked", _:
             return "asked " + "+".join(map(str, value.values()))
         case "asked_as", _:

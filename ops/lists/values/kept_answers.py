@@ -140,7 +140,7 @@ def read_with_answers(
     notes += _describe_missing_columns(header, missing_roles | passed_on | given_roles, waiting)
     if present:
         notes.append(Diagnostic("kept_meanings", (", ".join(dict.fromkeys(name for name, _, _ in present)),)))
-    if (kept.table or kept.columns or any(kept.roles.values())) and not options.columns:
+    if (ADDED in kept.table.values() or kept.columns or any(kept.roles.values())) and not options.columns:
         notes.append(Diagnostic("kept_columns"))
     disputed_names = [header.name_of(key) for key in disputed_keys if key not in given_roles]
     if disputed_names and not (options.columns or answers.forgets):

@@ -94,7 +94,7 @@ def test_only_the_first_preview_points_out_a_joined_name(registrar):
     registrar.answer(NAMED)
     assert registrar.notes() == {"joined_name": ("Nombre, Course", "Ana Art")}
     registrar.answer(NAMED)
-    assert registrar.notes() == {"kept_columns": ()}
+    assert registrar.notes() == {}
 
 
 def test_list_without_a_column_of_the_name_needs_one_confirmation(registrar):
