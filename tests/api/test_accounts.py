@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.writing import writer as writer
+from tests.kept_answers import forget_kept_answers
 from tests.process.running_cluster import aulario
 
 ANA, EVA, TOM = "ana@example.edu", "eva@example.edu", "tom@example.edu"
@@ -15,6 +16,8 @@ def accounts(writer):
 
 @pytest.fixture
 def import_list(api, writer, tmp_path):
+    forget_kept_answers(api.directory)
+
     def run(title, art, biology, *options):
         file = tmp_path / "sections.csv"
         rows = ["Course,Section,Students,Hours,Cross list," + title, f"Art,1,10,Mo 8-10,X1,{art}"]
@@ -64,6 +67,7 @@ def test_email_column_is_only_suggested_until_it_is_chosen(api, writer, import_l
 
 
 def test_only_a_changed_and_readable_cell_changes_accounts(writer, import_list):
+    import_list("Email", TOM, TOM)  # a new column is logged once, in the table
     import_list("Accounts", ANA, EVA)
     seq = writer.last_seq()
     import_list("Accounts", ANA.upper(), EVA)

@@ -8,6 +8,7 @@ import pytest
 import aulario
 from tests.api.writing import Writer, open_term
 from tests.api.writing import writer as writer
+from tests.kept_answers import forget_kept_answers
 from tests.process.running_cluster import aulario as run_aulario
 from tests.unit.imports.files import workbook
 
@@ -89,6 +90,7 @@ class StudentSystem:
 
 @pytest.fixture
 def system(api, writer, tmp_path):
+    forget_kept_answers(api.directory)
     (rooms := tmp_path / "rooms.csv").write_text(ROOMS)
     api.run("term", "open", writer.term, "--rooms", rooms, "--yes")
     return StudentSystem(writer, tmp_path / "export.csv")
@@ -148,6 +150,7 @@ def test_swapping_the_columns_of_a_name_renames_no_course(system, subject):
     add_row(2)
     add_row(3)
     assert system.export(f"Hours Number Sec {subject}")[0] == 0
+    assert system.export(f"Hours Number Sec {subject}", "--forget-answers")[0] == 0
     assert f"keep the order of an earlier list: {subject}, Number" in system.preview
     bookings = system.bookings()
     assert sorted(name for name, _ in bookings) == ["BIO 101 01", "BIO 102 01", "BIO 103 01"]
@@ -159,15 +162,16 @@ def test_columns_of_a_name_can_be_swapped_after_an_undo(system, api):
     assert system.export("Number Subject Sec Hours")[0] == 0
     assert list(system.bookings()) == [("101 BIO 01", "Mon")]
     api.run("undo-import", "--yes")
-    assert system.export("Subject Number Sec Hours")[0] == 0
+    assert system.export("Subject Number Sec Hours", "--forget-answers")[0] == 0
     assert list(system.bookings()) == [("BIO 101 01", "Mon")]
 
 
 def test_a_renamed_course_does_not_return_to_its_first_name(system):
     system.rows = [{"CRN": "9101", "Course": "BIO 101", "Subject": "BIO", "Number": "101", "Hours": "Mo 8-10"}]
     assert system.export("CRN Number Subject Hours")[0] == 0
+    assert "column Number is missing" in system.export("CRN Subject Hours")[1]
     for titles in ("CRN Course Hours", "CRN Subject Number Hours"):
-        assert system.export(titles)[0] == 0
+        assert system.export(titles, "--forget-answers")[0] == 0
         assert [name.startswith("BIO 101") for name, _ in system.bookings()] == [True], titles
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
-from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.format_levels import NEWEST_LEVEL, TABLES_LEVEL
 from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, Grant, grant_id_of
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, OIDC, PROXY, Attribution
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
@@ -131,9 +131,9 @@ class DirectoryOperations(RandomCommands):
             answers = answers._replace(
                 titles=(self._text("Course"), self._text("Type")), lists_exams=self._happens(0.5)
             )
-            if self._happens(0.6):
+            if self._history.directory.format_level >= TABLES_LEVEL and columns:
                 tables = ((0, "program"), (1, "status")), ((1, "program"), (0, "group")), ((0, "code"),)
-                answers = answers._replace(tables=tuple(self._some(tables)))
+                answers = answers._replace(tables=tables[len(meanings) :])
         return self._command(answers)
 
     def save_mail_position(self):

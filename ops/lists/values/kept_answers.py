@@ -167,7 +167,8 @@ def read_with_answers(
             taken = {each.header for each in records if not faculty_ids.isdisjoint(each.faculty_ids)}
             while record.header in taken:
                 record = record._replace(header=sha256(record.header.encode()).hexdigest()[:32])
-        is_changed = (kept.table, {*kept.earlier_tables}) != (earlier.table, {*earlier.earlier_tables})
+        has_new_roles = kept.table.items() - earlier.table.items() or {*kept.earlier_tables} - {*earlier.earlier_tables}
+        is_changed = bool(has_new_roles or lost_keys)
         needs_saving = (is_changed or lacks_table) and not disputed_keys
     else:  # answers of earlier releases get their titles now, before the header changes
         needs_saving = keeps_titles and len(found) == 1 and not found[0].record.titles
