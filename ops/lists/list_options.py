@@ -43,6 +43,8 @@ class TermDetails(NamedTuple):
     """The university's domains, if any are configured."""
     timed_programs: frozenset[tuple[int, str]] = frozenset()
     """The faculty id and name of each program for which an import booked meeting times."""
+    imported_sections: frozenset[tuple[int, str]] = frozenset()
+    """The faculty id and name of each section that has a request."""
 
 
 @dataclass(frozen=True, slots=True)

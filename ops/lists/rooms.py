@@ -18,8 +18,10 @@ from ops.lists.tables.column_errors import COLUMN_ERRORS, add_column_table, refu
 from ops.lists.tables.columns import (
     BUILDING,
     FACULTY,
+    FEATURE,
     IGNORED,
     KEPT_FOR,
+    LABELS,
     ROOM,
     ROOMS,
     SEATS,
@@ -119,7 +121,10 @@ def read_rooms(
     if columns:
         kept = kept._replace(roles={}, table={})
     # A role that is given again has passed from its earlier column to another.
-    chosen_roles = {key: role for key, role in kept.roles.items() if role and role not in roles.values()} | roles
+    passed_roles = {*roles.values()} - {FEATURE, LABELS, IGNORED}
+    chosen_roles = {key: role for key, role in kept.roles.items() if role and role not in passed_roles} | roles
+    if header is not None and kept.table.keys() - header.keys:  # an unused column may succeed the missing one
+        kept = kept._replace(table={key: role for key, role in kept.table.items() if role != IGNORED})
     try:
         if roles:
             roles = dict.fromkeys(map(value_key, require_columns(source, ROOMS, sheets, answers.roles)), "") | roles
@@ -142,7 +147,10 @@ def read_rooms(
     parser.note_unknown_faculties()
     parser.note_unused_labs(entries)
     rooms = _mark_joined_rooms(_merge_duplicate_rooms(entries, parser), parser.notes)
-    change = None
+    change, answered = None, {value_key(meaning.column) for meaning in answers.meanings}
+    for row in table.rows:
+        if row.meaning.new_value and value_key(row.meaning.new_value[0]) not in answered:
+            parser.problems.add("new_value", *row.meaning.new_value, rows=[row])
     if header is not None:
         kept = kept._replace(record=earlier.record, roles=chosen_roles)
         _note_kept_answers(header, kept, parser)
@@ -239,8 +247,6 @@ class _RoomRowParser:
             return None
         if row.is_hidden:  # a filter that was left on must not remove rooms from a catalog
             self.notes.add("hidden_rooms", rows=[row])
-        if row.meaning.new_value:
-            self.problems.add("new_value", *row.meaning.new_value, rows=[row])
         kind = self._room_kind(type_name, row)
         if kind == LEFT_OUT:
             return None

@@ -179,6 +179,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "missing_key_column": "column {0} is missing, so the rows may not match their bookings",
     "new_role": "column {0} is new or was empty, and is read as its title suggests",
     "unused_column": "column {0} is not used, because the earlier list did not use it",
+    "merged_sections": "new sections differ only in the unused columns {0}, and would be merged: choose a role",
     "joined_name": "course names are joined from the columns {0}, as in {1}",
     "missing_room_column": "column {0} is missing, but has kept answers: restore it, or forget the kept answers",
     "name_order": "course names keep the order of an earlier list: {0}",
@@ -210,7 +211,9 @@ UNUSED_COLUMN_WARNINGS: Final = frozenset((
 ))  # fmt: skip
 """The warnings whose first value names unused columns."""
 
-UNUSABLE_ANSWERS: Final = frozenset(("missing_skip_column", "missing_key_column", "other_columns", "lost_times"))
+UNUSABLE_ANSWERS: Final = frozenset(
+    ("missing_skip_column", "missing_key_column", "other_columns", "lost_times", "merged_sections")
+)
 """The notes that stop an unattended import."""
 
 

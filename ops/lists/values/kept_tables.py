@@ -11,6 +11,7 @@ from ops.lists.courses.roomless_rows import is_undecided
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, SourceRow
 from ops.lists.list_options import ListOptions, TermDetails
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import (
     CRN,
     DETAIL,
@@ -77,20 +78,40 @@ def with_kept_table(
     """Return options that fix the roles which the user left open, and a note for each new column that may matter."""
     roles = {key: options.roles.get(key) or (role and SUGGESTED + role) for key, role in table.items()}
     roles |= {key: role for key, role in options.roles.items() if key not in roles}
-    new_keys, notes = [key for key in names if not roles.get(key)], []
+    gone = {key: role for key, role in table.items() if key not in names}
+    # A column that was added beside another takes over once that one is gone.
+    roles |= {key: "" for key in names if gone and roles[key] == SUGGESTED + ADDED}
+    new_keys, notes, order = [key for key in names if not roles[key]], [], list(roles)
     suggestions = suggest_roles(source, replace(options, roles=roles)) if new_keys else {}
     present_roles = {roles[key].removeprefix(SUGGESTED) for key in names}
     for key in filter(suggestions.get, new_keys):
         role = suggestions[key]
-        if role in _IDENTIFYING_ROLES:
-            # It may succeed a column that is gone. For a name, a person must then confirm the import.
-            is_used = role not in present_roles and any(table[old] == role for old in table.keys() - names.keys())
-        else:
-            is_used = role != IGNORED and (role not in present_roles or role in _CUMULATIVE_ROLES or key in table)
+        if role not in _IDENTIFYING_ROLES:
+            is_used = role != IGNORED and (
+                role not in present_roles or role in _CUMULATIVE_ROLES or table.get(key) == ""
+            )
+        elif is_used := role in gone.values():  # it takes the missing column's place in the name
+            predecessor = next(old for old in gone if gone[old] == role)
+            order.insert(order.index(predecessor), key)
+            del gone[predecessor]
         roles[key] = SUGGESTED + (role if is_used else ADDED)
-        if role != IGNORED:
+        if role != IGNORED and (is_used or table.get(key) != ADDED):
             notes.append(Diagnostic("new_role" if is_used else "unused_column", (names[key],)))
-    return replace(options, roles=roles), notes
+    return replace(options, roles={key: roles[key] for key in order}), notes
+
+
+def count_booked(result: RequestImport, details: TermDetails) -> int:
+    return sum((request.faculty_id, request.names[0]) in details.imported_sections for request in result.requests)
+
+
+def merges_new_sections(by_table: RequestImport, by_titles: RequestImport, details: TermDetails) -> bool:
+    """Return whether a kept table gives one new name to sections that the titles would tell apart."""
+    names = {row: each.names for each in by_titles.requests for row in by_titles.source_rows[each.transaction_id]}
+    merged = defaultdict[tuple[int, str], set[tuple[str, ...]]](set)
+    for request in by_table.requests:
+        rows = by_table.source_rows[request.transaction_id]
+        merged[request.faculty_id, request.names[0]].update(filter(None, map(names.get, rows)))
+    return any(len(merged[section]) > 1 for section in merged.keys() - details.imported_sections)
 
 
 def find_former_keys(

@@ -50,11 +50,12 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
         )
     cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
     origins = defaultdict[tuple[int, str], list[tuple[Booking, Origin]]](list)
-    timed_programs = set[tuple[int, str]]()
+    timed_programs, sections = set[tuple[int, str]](), set[tuple[int, str]]()
     for booking, origin in _requests_for_row_matching(history, term).items():
         requirements = booking.requirements
         name = (origin and origin.name) or section_name(booking.program, requirements.group)
         names = name, *requirements.also
+        sections.update((booking.faculty_id, name) for name in names)
         if origin and (origin.is_beside_classes or origin.meanings or not is_short_event(requirements)):
             for name in names:
                 origins[booking.faculty_id, name].append((booking, origin))
@@ -86,6 +87,7 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
         stores_assignments,
         university_domains(config),
         frozenset(timed_programs),
+        frozenset(sections),
     )
 
 

@@ -53,6 +53,7 @@ def test_status_survives_a_dash_in_columns_and_in_older_answers():
     registrar, text = TableRegistrar(level=4), with_column(PLAIN, "Status", "Open", "Cancelled")
     assert len(registrar.answer(text, columns="program,group,hours,-").requests) == 1
     assert not registrar.answer(text, Status="-").answers_to_save.tables
+    assert len(registrar.imported.requests) == 1
     registrar.change(FormatLevelRaised(5))
     assert [len(registrar.answer(text).requests) for _ in range(2)] == [1, 1]
 
@@ -151,13 +152,32 @@ def test_correction_neither_revives_a_released_row_nor_loses_an_unclear_one(regi
     assert (registrar.booked(), list(registrar.report.missing_bookings)) == (["Eva Law A"], [])
 
 
-def test_two_lists_from_before_the_upgrade_book_nothing_twice():
-    registrar, other = TableRegistrar(level=4), "Course,Section,Hours\nZoo,A,Tu 8-9\n"
-    for level in (4, 5):
+@pytest.mark.parametrize("order", [1, -1])
+def test_similar_lists_from_before_the_upgrade_keep_their_own_names(order):
+    registrar, lists = TableRegistrar(level=4), ["Course,Section,Hours\nZoo,A,Tu 8-9\n", NAMED][::order]
+    for level in (4, 5, 5):
         registrar.change(FormatLevelRaised(level))
-        registrar.load(other)
-        registrar.load(NAMED)
-    assert len(registrar.booked()) == 3
+        for text in lists:
+            registrar.load(text)
+            assert not registrar.imported.unusable_answers
+        assert registrar.booked() == ["Ana Art A", "Eva Law A", "Zoo A"]
+
+
+def test_new_sections_that_only_a_new_column_tells_apart_need_a_decision(registrar):
+    registrar.load("Course,Hours\nArt,Mo 8-9\n")
+    imported = registrar.answer("Course,Section,Hours\nArt,A,Mo 8-9\nLaw,A,Mo 8-9\nLaw,B,Mo 8-9\n")
+    assert [(note.code, note.values) for note in imported.unusable_answers] == [("merged_sections", ("Section",))]
+
+
+def test_added_column_takes_over_once_the_earlier_one_is_gone(registrar):
+    registrar.answer(text := with_column(PLAIN, "Students", 20, 20))
+    registrar.answer(with_column(text, "Enrollment", 80, 80))
+    assert registrar.answer(with_column(PLAIN, "Enrollment", 80, 80)).requests[0].fit.seats == 80
+
+
+def test_retitled_column_keeps_its_place_in_the_name(registrar):
+    registrar.load(NAMED)
+    assert [registrar.load(NAMED.replace("Nombre", "Carrera")) for _ in range(2)] == [UNCHANGED] * 2
 
 
 def test_exams_do_not_inherit_the_table_of_the_classes(registrar):
@@ -201,6 +221,7 @@ def test_room_list_keeps_roles_meanings_and_kinds(registrar):
     assert read("Name," + text.replace("\n", "\nx,")[:-2]).rooms == first.rooms
     assert read(text, kinds={"TP": "classroom"}).rooms[1].kind == "classroom"
     assert [problem.code for problem in read(text + "Z1,9,TD,Soon\n").problems] == ["new_value"]
+    assert not read(text + "Z1,9,TD,Soon\n", answers=answers).problems
     assert [problem.code for problem in read(text.replace("Open", "Zeta")).problems] == ["missing_room_column"]
     registrar.change(read(text, answers=Answers(forgets=True)).answers_to_save)
     assert len(read(text).rooms) == 3

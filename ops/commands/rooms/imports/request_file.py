@@ -304,8 +304,8 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
         print_json_results(report, _read_stored_receipts(submission.preview, cluster))
     else:
         print_results(report, submission, time.monotonic() - start_s)
-    if has_answers(submission.unsaved_answers) and not submission.is_halted:
-        echo("could not keep the answers with a program's key; give them again with the next list", err=True)
+    if submission.unsaved_answers and not submission.is_halted:
+        echo("could not keep the answers and columns with a program's key; use a faculty's or operator's", err=True)
     if job.mismatches:
         echo(f"{format_count(len(job.mismatches), 'request')} did not get the previewed result", err=True)
     if submission.import_id:

@@ -104,7 +104,10 @@ class ImportView:
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
         changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
-        unusable = parsed_file.unusable_answers
+        unusable = [
+            *parsed_file.unusable_answers,
+            *(note for note in parsed_file.answer_notes if note.code == "unused_column"),
+        ]
         describe = partial(diagnostic_in_words, translate=translate)
         return {
             "counts": report.counts_by_kind,
