@@ -44,6 +44,7 @@ from tests.unit.rooms.planning.registrar import OPERATOR, TEXTS, Registrar
 FIRST_DAY, WEEKS = date(2026, 8, 31), 15
 DAYS = "MO", "TU", "WE", "TH", "FR"
 PEOPLE = tuple(f"{name}@example.edu" for name in ("ana", "bo", "cy", "di"))
+GUEST = "guest@example.edu"
 HEADER = "Course,Section,Students,Hours,accounts\n"
 ACTOR = Actor.with_key(principals.OPERATOR)
 HANDOVERS = "send_list", "hand_over", "hand_over_weekly_time", "substitute"
@@ -73,10 +74,16 @@ class Meeting:
 
 
 class Term:
-    """One class with two rows. Everything happens at 6:00, before the day's meetings."""
+    """One class with two rows. Everything happens at 6:00, before the day's meetings.
+
+    A list keeps a substitute's dates if it never named them and nobody handed the class over by hand. So some terms
+    have a guest and no such handover, and in the others a listed colleague substitutes, whom the next list replaces.
+    """
 
     def __init__(self, seed, monkeypatch):
         self.random, self.monkeypatch, self.done = Random(seed), monkeypatch, Counter()
+        self.has_guest = seed % 3 == 0
+        self.operations = [each for each in OPERATIONS if not (self.has_guest and each.startswith("hand_over"))]
         self.registrar = registrar = Registrar(has_dates=True, is_activated=True)
         registrar.driver.do(ChangeDirectory("level", FormatLevelRaised(4), OPERATOR))
         registrar.driver.do(SetTermRules("rules", TERM, OPERATOR, "everyone", lock_past=False))
@@ -133,7 +140,7 @@ class Term:
         self.is_whole_term = self.random.random() < 0.15
         self.send(WHOLE_TERM if self.is_whole_term else str(self.today))
         for meeting in self.meetings:
-            if self.is_whole_term or meeting.shown[0] >= self.today:
+            if (self.is_whole_term or meeting.shown[0] >= self.today) and GUEST not in meeting.accounts:
                 meeting.accounts = frozenset(self.listed[meeting.row])
 
     def hand_over(self):
@@ -148,7 +155,8 @@ class Term:
         self.assign(accounts, lambda meeting: meeting.shown[0] in days and meeting.shown[1] == hour)
 
     def substitute(self):
-        accounts, day = self.some_people(), self.random.choice(self.upcoming()).at[0]
+        accounts = (GUEST,) if self.has_guest else self.random.choice(self.listed)
+        day = self.random.choice(self.upcoming()).at[0]
         self.change(DayRange(on=day), accounts=accounts)
         self.assign(accounts, lambda meeting: meeting.shown[0] == day)
 
@@ -228,7 +236,7 @@ class Term:
     # -- Checks
 
     def step(self):
-        operation = self.random.choice(OPERATIONS)
+        operation = self.random.choice(self.operations)
         self.actor, self.is_whole_term, seq, before = "", False, self.registrar.seq, self.timetables()
         state = [meeting.copy() for meeting in self.meetings], list(self.listed), self.hours
         getattr(self, operation)()
@@ -246,7 +254,7 @@ class Term:
 
     def timetables(self):
         """Return each person's meetings. The model knows no rooms, so they come from the booking's placements."""
-        booking, timetables = self.booking(), {account: set() for account in PEOPLE}
+        booking, timetables = self.booking(), {account: set() for account in (*PEOPLE, GUEST)}
         for meeting in self.meetings:
             for account in meeting.accounts if meeting.at else ():
                 day, hour = meeting.at
