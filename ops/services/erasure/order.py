@@ -71,6 +71,8 @@ def read_people(file: IO[bytes]) -> dict[str, list[str]]:
     if len(tables) > 1 and tables[0].sheet is not None:
         raise OperationError(f"{file.name} has several sheets; save only the one with the people to erase", USAGE)
     table = max(tables, key=lambda table: sum(any(map(account_of, row.cells)) for row in table.rows))
+    if any(row.is_hidden for row in table.rows):  # such as all staff, filtered by who has left
+        raise OperationError(f"{file.name} has hidden rows; copy the people to erase into a new file", USAGE)
     people: dict[str, list[str]] = {}
     for row in table.rows:
         cells = [cell for cell in map(clean_text, row.cells) if not is_placeholder(cell)]

@@ -14,7 +14,7 @@ from ops.services.erasure.event_parts import EventPart, requirements_in, rewrite
 from ops.services.erasure.mentions import ERASED_TEXT, Mentions, redact_phrases
 from ops.text.reasons import is_own_reason
 from projections.rooms import events
-from projections.rooms.directory.erasure import pseudonym_of
+from projections.rooms.directory.erasure import PSEUDONYM_SUFFIX, pseudonym_of
 from projections.rooms.directory.events import (
     DIRECTORY_TYPES,
     ErasureOrdered,
@@ -112,7 +112,9 @@ class PersonEraser:
         names, earlier = text.split(";"), self._new_names.get((booking.number, short_digest(text)))
         if self._mentions.redact(text) == text:
             return text
-        may_be_own = booking.number in self._own_bookings or not (accounts or earlier)
+        # An earlier erasure of the person may have missed this spelling.
+        is_left_over = sum(account.endswith(PSEUDONYM_SUFFIX) for account in accounts) > text.count(ERASED_TEXT)
+        may_be_own = booking.number in self._own_bookings or is_left_over or not (accounts or earlier)
         if may_be_own and any(map(self._mentions.is_person, names)):
             self._own_bookings.add(booking.number)
             return ";".join(

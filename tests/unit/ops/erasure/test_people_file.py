@@ -1,6 +1,7 @@
 """The orders of `aulario people erase`, and its file as people save it."""
 
 import pytest
+from openpyxl import Workbook
 
 from ops.errors import OperationError
 from ops.services.erasure.order import plan_erasures, read_people
@@ -44,6 +45,16 @@ def test_file_may_have_only_addresses(tmp_path):
 def test_file_that_could_erase_other_words_or_miss_someone_is_refused(tmp_path, text, message):
     with pytest.raises(OperationError, match=message):
         read(tmp_path, text)
+
+
+def test_filtered_workbook_is_refused(tmp_path):
+    workbook, path = Workbook(), tmp_path / "staff.xlsx"
+    for account in (ANA, JUANA):
+        workbook.active.append([account])
+    workbook.active.row_dimensions[2].hidden = True
+    workbook.save(path)
+    with path.open("rb") as file, pytest.raises(OperationError, match="hidden rows"):
+        read_people(file)
 
 
 def test_second_order_keeps_the_names_of_the_first_and_follows_other_pending_orders():

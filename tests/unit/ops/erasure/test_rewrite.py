@@ -186,6 +186,13 @@ def test_namesake_keeps_the_name_under_which_they_act(name):
     assert booking(erase(campus), "talk").owner == name
 
 
+def test_second_erasure_removes_a_spelling_that_the_first_missed():
+    campus = ErasureCampus()
+    campus.book("class", weekly("MO 08:00-10:00", details=(("instructor", "MUNOZ A."),), accounts=(ANA,)))
+    batches = rewrite(erase(campus), 1_000, ErasureOrdered(ANA, ("Munoz A.",)))
+    assert booking(batches, "class").requirements.details == (("instructor", "*"),)
+
+
 def test_known_namesake_also_keeps_their_name_in_a_list_without_accounts():
     campus, details = ErasureCampus(), (("instructor", "Ana Muñoz Gil"),)
     campus.book("class", weekly("MO 08:00-10:00", details=details, accounts=(JUANA,)))
