@@ -22,7 +22,7 @@ from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, Inval
 from ops.lists.files.tables import DecodedFile, Row, Table
 from ops.lists.files.workbook import ROWS_MAX
 from ops.lists.request_import import with_first_preference, with_named_room
-from ops.lists.request_rows import DATES
+from ops.lists.request_rows import CROSS_LISTING, DATES
 from ops.lists.requests import RequestImport, TermDetails, read_requests
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time
@@ -271,7 +271,7 @@ def _parse_rows_as_table(
     # A column states its field, so a field that no row has gets none.
     omitted = [field for field in _OPTIONAL_FIELDS if all(getattr(row, field) in (None, UNSET) for row in rows)]
     fields = [field for field in _FIELDS if field not in omitted]
-    titles, columns = [*fields, "cross list"], [*fields, "-"]
+    titles, columns = [*fields, "cross list"], [*fields, CROSS_LISTING]
     has_accounts = any(row.accounts for row in rows)
     if has_accounts:
         titles, columns = [*titles, "accounts"], [*columns, "accounts"]
