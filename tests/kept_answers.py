@@ -1,6 +1,14 @@
-"""Isolate the imports of tests that share a cluster."""
+"""A pytest plugin that isolates the imports of tests that share a cluster.
+
+A list's table of columns applies to later lists with similar titles, in any term, so test order would change results.
+"""
 
 from __future__ import annotations
+
+import re
+from functools import lru_cache
+
+import pytest
 
 from nodes.rooms.principals import OPERATOR
 from ops.config.cluster_options import ClusterOptions
@@ -10,9 +18,26 @@ from ops.services.server_requests import send_directory_change
 from projections.rooms.directory.events import ImportAnswersSaved
 
 
-def forget_kept_answers(directory):
-    """Drop every table of columns, which would otherwise apply to a later test's list with similar titles."""
-    cluster = ClusterOptions(directory, None)
-    for record in LocalLog(cluster.load_configuration, cluster.data_dir).current().directory.import_answers:
-        change = ImportAnswersSaved(record.header, record.faculty_ids)
-        send_directory_change(current_configuration(cluster), change, OPERATOR, "forget the answers")
+@pytest.fixture(autouse=True)
+def restore_kept_answers(request):
+    shared = [getattr(value, "cluster", value) for value in request.node.funcargs.values()]  # only wider scopes so far
+    directories = {each.directory for each in shared if type(each).__name__ in ("RunningCluster", "InProcessCluster")}
+    before = {directory: _kept_answers(directory) for directory in directories}
+    yield
+    for directory, old in before.items():
+        if (new := _kept_answers(directory)) != old:
+            config = current_configuration(ClusterOptions(directory, None))
+            for change in (*(ImportAnswersSaved(each.header, each.faculty_ids) for each in new), *reversed(old)):
+                send_directory_change(config, change, OPERATOR, "restore the kept answers")
+
+
+def _kept_answers(directory):
+    """Replay a log only if its file has new answers. Each match includes the event's unique id."""
+    contents = b"".join(path.read_bytes() for path in directory.glob("server-*/data.mdb"))
+    events = frozenset(re.findall(rb"(?s)ImportAnswersSaved.{50}", contents))
+    return _read_answers(directory, events) if events else []
+
+
+@lru_cache(maxsize=4)
+def _read_answers(directory, _events):
+    return LocalLog(ClusterOptions(directory, None).load_configuration).current().directory.import_answers

@@ -3,7 +3,6 @@
 import pytest
 
 from tests.api.writing import writer as writer
-from tests.kept_answers import forget_kept_answers
 from tests.process.running_cluster import aulario
 
 ANA, EVA, TOM = "ana@example.edu", "eva@example.edu", "tom@example.edu"
@@ -16,8 +15,6 @@ def accounts(writer):
 
 @pytest.fixture
 def import_list(api, writer, tmp_path):
-    forget_kept_answers(api.directory)
-
     def run(title, art, biology, *options):
         file = tmp_path / "sections.csv"
         rows = ["Course,Section,Students,Hours,Cross list," + title, f"Art,1,10,Mo 8-10,X1,{art}"]

@@ -8,7 +8,6 @@ import pytest
 import aulario
 from tests.api.writing import Writer, open_term
 from tests.api.writing import writer as writer
-from tests.kept_answers import forget_kept_answers
 from tests.process.running_cluster import aulario as run_aulario
 from tests.unit.imports.files import workbook
 
@@ -90,7 +89,6 @@ class StudentSystem:
 
 @pytest.fixture
 def system(api, writer, tmp_path):
-    forget_kept_answers(api.directory)
     (rooms := tmp_path / "rooms.csv").write_text(ROOMS)
     api.run("term", "open", writer.term, "--rooms", rooms, "--yes")
     return StudentSystem(writer, tmp_path / "export.csv")

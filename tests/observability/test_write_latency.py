@@ -48,8 +48,8 @@ def test_panels_agree_with_the_clients(tmp_path):
         bars = query(url, "cluster", "Writes at the primary", RANGES_S[0], steps_later=1)
         counts = {labels["operation"]: sum(values) for labels, values in bars}
         once = dict.fromkeys(("open", "dates", "rules", "correct", "reinstate", "request", "answer", "close"), 1)
-        # The directory changes are two tokens for writing, one for reading, and the starts of two imports and an undo.
-        assert counts == {"import": 3, "book": BOOKINGS + 1, "release": BOOKINGS + 1, "directory": 6, **once}
+        # The directory changes are three tokens, two tables of columns, and the starts of two imports and an undo.
+        assert counts == {"import": 3, "book": BOOKINGS + 1, "release": BOOKINGS + 1, "directory": 8, **once}
 
         labels = f'{{method="DELETE", route="{ROUTE}"}}'
         assert the_value(url, f"aulario_http_response_seconds_count{labels}") == BOOKINGS

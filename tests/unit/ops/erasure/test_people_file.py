@@ -1,10 +1,10 @@
 """The orders of `aulario people erase`, and its file as people save it."""
 
 import pytest
-from openpyxl import Workbook
 
 from ops.errors import OperationError
 from ops.services.erasure.order import plan_erasures, read_people
+from tests.unit.imports.files import workbook
 from tests.unit.ops.erasure.campus import ANA, JUANA, ErasureCampus
 
 
@@ -48,11 +48,8 @@ def test_file_that_could_erase_other_words_or_miss_someone_is_refused(tmp_path, 
 
 
 def test_filtered_workbook_is_refused(tmp_path):
-    workbook, path = Workbook(), tmp_path / "staff.xlsx"
-    for account in (ANA, JUANA):
-        workbook.active.append([account])
-    workbook.active.row_dimensions[2].hidden = True
-    workbook.save(path)
+    path = tmp_path / "staff.xlsx"
+    path.write_bytes(workbook([[ANA], [JUANA]], change=lambda _, sheet: sheet.set_row(1, options={"hidden": True})))
     with path.open("rb") as file, pytest.raises(OperationError, match="hidden rows"):
         read_people(file)
 
