@@ -1,5 +1,7 @@
 """Added faculties and the current term, which the log records for every machine."""
 
+import tomllib
+
 from tests.process.running_cluster import aulario
 from tests.web.client import Upload
 
@@ -73,7 +75,8 @@ def test_term_use_accepts_an_unlisted_term_only_if_it_exists(site, tmp_path):
     rooms.write_text("Room,Type,Seats\nZ1,classroom,50\n")
     site.run("term", "open", "summer", "--rooms", rooms, "--yes")
     config = site.cluster.directory / "with-terms.toml"
-    config.write_text(f'terms = ["{configured_term}"]\n' + config.with_name("aulario.toml").read_text())
+    settings = config.with_name("aulario.toml").read_text()  # its term is that of the real date
+    config.write_text(f'terms = ["{tomllib.loads(settings)["term"]}"]\n{settings}')
     try:
         assert "not listed in terms" in aulario("term", "use", "sumer", "--config", config).stderr
         assert "The current term is summer" in aulario("term", "use", "summer", "--config", config).stdout
