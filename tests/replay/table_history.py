@@ -1,9 +1,11 @@
-"""The part of the stored sample log that has lists' tables of columns."""
+"""The part of the stored sample log that has lists' tables of columns, and an event."""
 
 from __future__ import annotations
 
+from projections.rooms.commands import Reserve
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised, ImportAnswersSaved
+from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from tests.replay.third_level_history import OPERATOR, ROOT
 
 TABLES = ((1, "program"), (0, "instructor"), (2, "hours"), (3, "+")), ((0, "program"), (1, "program"))
@@ -18,3 +20,6 @@ ROOM_ANSWERS = ImportAnswersSaved(
 def add_table_history(driver):
     for change in (FormatLevelRaised(5), SECTION_ANSWERS, ROOM_ANSWERS):
         assert driver.do(ChangeDirectory("tables", change, OPERATOR, ROOT)).status == "ACCEPTED"
+    requirements = Requirements(dates=(("2029-02-24", 1_200, 1_260),), details=(("title", "Farewell"),))
+    event = Reserve("farewell", 1, "F1", 0, EVENTS_PROGRAM, "2029-1", 1, 0, fit=requirements, accept=True, by_name=True)
+    assert driver.do(event).status == "ACCEPTED"

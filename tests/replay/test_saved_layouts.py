@@ -82,6 +82,12 @@ def test_stored_snapshots_of_level_5_have_the_tables_of_lists() -> None:
     assert restored_history("rooms-tables").directory.import_answers[:2] == [ROOM_ANSWERS, SECTION_ANSWERS]
 
 
+def test_stored_event_has_its_title_in_place_of_its_program() -> None:
+    history = restored_history("rooms-events")
+    [event] = history.bookings_with_id("farewell")
+    assert (history.programs[1, event.program_id], event.program, event.name) == ("(events)", "Farewell", "Farewell")
+
+
 def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> None:
     history = restored_history("rooms-accounts")
     [taught], [denied] = map(history.bookings_of_instructor, (INSTRUCTOR, FORMER))
