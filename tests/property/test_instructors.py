@@ -76,7 +76,7 @@ class Meeting:
 class Term:
     """One class with two rows. Everything happens at 6:00, before the day's meetings.
 
-    A list keeps a substitute's dates if it never named them and nobody handed the class over by hand. So some terms
+    A list keeps a substitute's dates if it never named them and the class had no manual handover. So some terms
     have a guest and no such handover, and in the others a listed colleague substitutes, whom the next list replaces.
     """
 

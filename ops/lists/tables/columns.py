@@ -21,7 +21,7 @@ KEPT_FOR: Final = "kept_for"
 """The field for the faculties to which a room is restricted, in files exported by Aulario. Others use `faculty`."""
 
 SUGGESTED: Final = "~"
-"""Precedes a role from a kept table. Nobody chose it, so the warnings about its column still apply."""
+"""The prefix of a role that was detected, not chosen by a user. Warnings about its column still apply."""
 
 ADDED: Final = "+"
 """The role of an unused column that the first list lacked. Its cells do not keep equal rows apart."""

@@ -185,7 +185,7 @@ def read_with_answers(
     if not (any(answers) or needs_saving):
         return result
     if not any(answers) and any(each.meanings for each in found):
-        # Nobody has confirmed one faculty's meanings for the others, so only one record gets the table.
+        # One faculty's meanings are not confirmed for the others, so only one record gets the table.
         own = min(found, key=lambda each: (each.table == kept.table, bool(each.table)))
         digest = own.record.header if record.header == found[0].record.header else record.header
         record = ImportAnswersSaved(digest, tuple(sorted(tables.keys() & own.record.faculty_ids)))

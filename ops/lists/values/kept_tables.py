@@ -119,8 +119,9 @@ def find_former_keys(
 ) -> Mapping[SourceRow, Sequence[tuple[int, str]]]:
     """Return each row's `ImportedRequest.former_keys`."""
     keys = defaultdict[SourceRow, list[tuple[int, str]]](list)
+    current = identifying_roles(roles_to_keep(table)) if options.earlier_tables else ()
     for earlier in options.earlier_tables:
-        if earlier == identifying_roles(roles_to_keep(table)):
+        if earlier == current:
             continue
         roles = dict(earlier) | {key: IGNORED for key in table.roles if key not in dict(earlier)}
         try:

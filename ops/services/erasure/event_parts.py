@@ -60,7 +60,6 @@ def personal_texts_in(part: EventPart) -> list[tuple[PersonalField, str]]:
 def requirements_in(part: EventPart) -> Requirements:
     if isinstance(part, events.Amended):
         return part.applied_to(ANY)
-    record = record_of(part)
-    return (
-        events.recorded_requirements_of(record) if isinstance(record, events.Reserved | events.Denied) else ANY
-    ) or ANY
+    if isinstance(record := record_of(part), events.Reserved | events.Denied):
+        return events.recorded_requirements_of(record) or ANY
+    return ANY

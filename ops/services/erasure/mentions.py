@@ -11,6 +11,7 @@ from typing import Final
 from es.name_validation import fold_for_search
 from projections.rooms.directory.erasure import pseudonym_of
 from projections.rooms.directory.events import ErasureOrdered
+from projections.rooms.queries.notices import OWNER_PREFIX
 
 ERASED_TEXT: Final = "*"
 
@@ -35,7 +36,7 @@ class Mentions:
 
         A link named `Ana Ruiz` outlasted the removal of `ana@example.edu`, so one pseudonym would falsify the history.
         """
-        is_person = self.is_person(text.removeprefix("owner:"))  # the prefix of a mail's recipient
+        is_person = self.is_person(text.removeprefix(OWNER_PREFIX))
         return self._pattern.sub(lambda match: self._pseudonym_for(match) if is_person or match[1] else match[0], text)
 
     def is_person(self, name: str) -> bool:

@@ -252,7 +252,7 @@ def test_server_whose_uncommitted_event_a_later_primary_replaced_is_erased(machi
     assert files_with_traces(machine.directory) == []
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
 def test_reading_as_root_creates_no_file_in_another_users_log(machine):
     erase(machine)
     data = machine.directory / "server-a"
