@@ -12,7 +12,7 @@ from ops.web.mail.notice_texts import describe_notice, describe_term_dates, lose
 from ops.web.mail.relay import Draft
 from ops.web.views.links import request_url
 from projections.rooms.domain.accounts import is_within_domain
-from projections.rooms.history.store import CLOSED, RequestHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries import notices
 from projections.rooms.queries.notices import FACULTY_PREFIX, OWNER_PREFIX, Notice
 
@@ -93,7 +93,7 @@ class _MessageWriter:
             lines = describe_notice(self._history, notice, self._now, translate, is_personal=is_personal)
             booking = notice.change.after
             # An instructor cannot open the classes of a closed term.
-            has_page = not is_personal or booking.owner or booking.state != CLOSED
+            has_page = not is_personal or booking.owner or not booking.term.closed_seq
             paragraphs.append("\n".join([*lines, url + (request_url(booking.number) if has_page else list_path)]))
         if (omitted := len(described) - BOOKINGS_MAX) > 0:
             paragraphs.append(f"{translate('mail.more', count=omitted)}\n{url}{list_path}")

@@ -19,7 +19,7 @@ from projections.rooms.domain.effects import BookingEffect, Meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.term_rules import BEGUN, ROOM_CLOSED, find_break
-from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.booking import DISMISSED, Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries import notices
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
@@ -41,22 +41,22 @@ def describe_notice(
         return _describe_handover(notice, now, translate)
     before, after = notice.change
     has_ended = notice.kind in (notices.REJECTED, notices.EXPIRED, notices.CANCELLED)
-    state = without_ended_meetings((before if has_ended else after).to_state(), now)
-    when = booked_times_in_words(state.dated_times(state.meetings), translate)
-    rooms = abbreviate_room_ids([room.id for room in state.rooms_during(state.meetings)])
+    when, rooms = _times_and_rooms(before if has_ended else after, now, translate)
     lines = [after.full_name, translate("mail.when", when=when, term=after.term.name)]
 
     is_replacement = before.row != after.row  # it may have only a part of the old booking's meetings
     if notice.kind == notices.CHANGED and not is_replacement:
         lines += _describe_change(notice.change, now, translate, is_personal=is_personal)
     else:
-        lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
+        lines.append(translate("mail.where", rooms=rooms))
     if is_replacement:
-        return [*lines, translate("mail.what.replaced")]
+        when, rooms = _times_and_rooms(before, now, translate)
+        lines.append(translate("mail.what.replaced", when=when, rooms=rooms))
     if notice.kind == notices.APPROVED and after.revision_seqs:
         change = BookingStep(after.at(after.confirmed_seq), after)
         lines += _describe_change(change, now, translate, is_personal=is_personal)
-    lines += _describe_cause(history, notice, translate, is_personal=is_personal)
+    if not is_replacement:
+        lines += _describe_cause(history, notice, translate, is_personal=is_personal)
     if notice.kind == notices.REQUESTED:
         lines += _describe_request(after, translate)
     elif notice.kind in (notices.REJECTED, notices.EXPIRED):
@@ -68,6 +68,12 @@ def describe_notice(
     elif is_personal and notice.kind != notices.APPROVED and not notice.is_from_term_dates:
         lines.append(translate("mail.next.contact", faculty=after.faculty))
     return lines
+
+
+def _times_and_rooms(booking: Booking, now: Moment, translate: Translations) -> tuple[str, str]:
+    state = without_ended_meetings(booking.to_state(), now)
+    rooms = abbreviate_room_ids([room.id for room in state.rooms_during(state.meetings)])
+    return booked_times_in_words(state.dated_times(state.meetings), translate), rooms or translate("effects.no_room")
 
 
 def _describe_handover(notice: Notice, now: Moment, translate: Translations) -> list[str]:
@@ -191,6 +197,8 @@ def _describe_cause(
         lines.append(translate(f"mail.what.{notice.kind}", who=", ".join(authors)))
     elif notices.is_by_instructor(cause):
         lines.append(translate("mail.what.by_instructor"))
+    elif cause.kind == DISMISSED:
+        lines.append(translate("mail.what.dismissed"))
     elif notice.kind != notices.CHANGED:
         lines.append(translate(_OWNER_TEXTS[notice.kind]))
 

@@ -58,7 +58,8 @@ def timeline_entries(
     account, entries = reader.account, []
     for step in booking.timeline():
         if booking.owner == account or step.seq > booking.answered_seq > 0:
-            if booking.owner == account or is_shown_to_instructors(history, step):
+            was_listed = any(account in each.requirements.instructors for each in step)
+            if booking.owner == account or (was_listed and is_shown_to_instructors(history, step)):
                 text = _step_in_words(step, account, translate)
                 entries.append(TimelineEntry(step.ts_us, text, _reason_in_words(step, reader, translate)))
         elif step.seq == booking.answered_seq:
@@ -105,4 +106,5 @@ def _reason_in_words(step: BookingStep, reader: Reader, translate: Translations)
 
 def reason_for_owner(history: RequestHistory, step: BookingStep, translate: Translations) -> str:
     """Return the reason for a change that staff made, for the mail to the booking's owner or instructors."""
-    return translated_reason(step.reason or "", translate) if has_reason_for_lecturer(history, step) else ""
+    account = step.after.account if isinstance(step.after, PersonalBooking) else step.after.owner
+    return translated_reason(step.reason or "", translate) if has_reason_for_lecturer(history, step, account) else ""

@@ -42,10 +42,10 @@ class PersonalWeek:
         meetings = _meetings_by_booking(history, account, min(monday, today()))
         bookings = sorted(meetings, key=_date_sort_key)
         self._meetings = {booking: meetings[booking] for booking in bookings}
-        # A booking that an import replaced keeps its past meetings, but must not be listed as a cancelled class.
-        origins = filter(None, (booking.origin for booking in bookings))
-        replaced = {seq for origin in origins for seq in origin.replaces}
-        self.bookings = [each for each in bookings if each.state == CONFIRMED or each.confirmed_seq not in replaced]
+        # A booking that was replaced or undone keeps its past meetings, but must not be listed as a cancelled class.
+        replaced = {former.row for booking in bookings for former in booking.replaced_bookings if former.release}
+        replaced |= {each.row for each in bookings if each.superseded and all(map(has_ended, meetings[each]))}
+        self.bookings = [each for each in bookings if each.row not in replaced and not each.is_undone]
 
     def next_meeting(self) -> WeekEntry | None:
         """Return the meeting that is under way, or else the next one, whatever its week."""
@@ -127,9 +127,9 @@ class PersonalWeek:
 def _meetings_by_booking(history: RequestHistory, account: str, since: date) -> dict[PersonalBooking, list[Occurrence]]:
     """Return a person's classes and requests in the terms that had not ended by `since`, with their meetings."""
     current = [each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since]
-    scheduled, meetings = set(scheduled_among(history, current)), {}
-    for booking in current:
-        if booking in scheduled or booking.is_pending_request or (booking.owner and booking.confirmed_seq):
+    scheduled, meetings = {each.row: each for each in scheduled_among(history, current)}, {}
+    for booking in (scheduled.get(each.row, each) for each in current):
+        if booking.row in scheduled or booking.is_pending_request or (booking.owner and booking.confirmed_seq):
             meetings[booking] = booking.own_meetings()
         elif booking.owner:
             meetings[booking] = []

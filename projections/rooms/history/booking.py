@@ -138,6 +138,13 @@ class Booking:
     def origin(self) -> Origin | None:
         return Origin.from_stored(self.requirements.origin)
 
+    @property
+    def replaced_bookings(self) -> list[Booking]:
+        """The earlier requests of its row that its origin names."""
+        history, origin = self.history, self.origin if "replaces" in dict(self.requirements.origin) else None
+        seqs = [seq for seq in (origin.replaces if origin else ()) if 0 < seq < self.number and history.kinds[seq - 1]]
+        return [Booking(history, history.subjects[seq - 1], self.seq) for seq in seqs]
+
     # -- state
 
     @property

@@ -91,6 +91,10 @@ class HistoryLookups(RoomOccupants):
         """Return the accounts that the bookings of open terms name."""
         return set().union(*self._rows_by_account.values())
 
+    def has_instructors(self, term: str) -> bool:
+        """Return whether any booking of an open term names an account."""
+        return bool(self._rows_by_account.get(term))
+
     def bookings_of_instructor(self, account: str) -> list[Booking]:
         """Return the bookings of open terms that name an account, in all states, oldest first."""
         rows: list[int] = []
@@ -163,6 +167,12 @@ class HistoryLookups(RoomOccupants):
         """Return the step of each booking that event `seq` names. An event of a whole term names none."""
         rows = [self.subjects[seq - 1]] if self.kinds[seq - 1] else sorted(self._rows_by_correction.get(seq, ()))
         return [self.booking(row).step_at(seq) for row in rows]
+
+    def reopening_steps(self, seq: int) -> Iterator[BookingStep]:
+        """Yield a step for each dismissed denial that returns at event `seq`, the first of an import's undo."""
+        if (attribution := self.attribution(seq)) and attribution.undone_import_id:
+            for row, dismissals in self._undone_dismissals.items():
+                yield from (self.booking(row).step_at(seq) for _, undone_seq in dismissals if undone_seq == seq)
 
     def event_seqs(
         self, last: int | None = None, types: Collection[str] | None = None, faculty_ids: Collection[int] | None = None

@@ -243,10 +243,7 @@ class _ImportReader:
             return
         is_changed = ended_seq or self._is_changed_since_import(booking)
         change = _build_change(UndoAction.WITHDRAW, booking, Obstacle.CHANGED_SINCE if is_changed else None)
-        origin = booking.at(0).origin
-        # An origin names each earlier request by the event that confirmed it.
-        seqs = [seq for seq in (origin.replaces if origin else ()) if 0 < seq <= history.seq]
-        change = change._replace(replaces=tuple(old.number for old in map(history.booking_of_event, seqs) if old))
+        change = change._replace(replaces=tuple(old.number for old in booking.at(0).replaced_bookings))
         yield self._limit_release_change(change, booking, booking.number)
 
 

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from datetime import date
 from functools import cache
-from itertools import chain
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
@@ -23,6 +21,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.policies.best_fit import best_fit
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
 from projections.rooms.queries.room_uses import RoomUse, occupants, uses_in_other_terms
 from projections.rooms.queries.upcoming import first_remaining_day
@@ -35,12 +34,6 @@ COLLISION: Final = "room_in_other_term"
 """Older releases could give one room to two terms at once."""
 REMOVED_PERSON: Final = "removed_person"
 KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION, REMOVED_PERSON)
-
-_IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
-"""Imports derive their transaction ids as UUIDs of version 5."""
-
-_IMPORT_US: Final = 10_000_000
-"""Longer than an import takes between two meetings of a section, and shorter than it takes to edit a file."""
 
 
 @added_fields("granted", "is_unsatisfiable", "other_term", "other_name", later=[("free_rooms",), ("removed_account",)])
@@ -157,26 +150,18 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     A request replaces an earlier one of the same section, also at other hours, if it was confirmed or denied in turn.
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
     """
-    remaining, _ = _trace_denials(_requests_that_may_replace_denials(history, term))
-    return [denial.row for denial in remaining if not denial.dismissed_seq]
+    return sorted(DenialTrace(_requests_that_may_replace_denials(history, term)).open_rows)
 
 
 def open_denials_among(history: RequestHistory, bookings: Iterable[Booking]) -> set[int]:
     """Return the rows of a few bookings that are `open_denials`, without tracing every other denial of their terms."""
-    denials = {booking.row: booking for booking in bookings if booking.state == DENIED and not booking.dismissed_seq}
-    names = [name for denial in denials.values() for name in denial.registered_names]
-    rows: set[int] = set()
-    for term in {denial.term.name for denial in denials.values()}:
-        first_denial = next(history.bookings(term, [DENIED]))
-        requests = history.bookings_with_names(term, names, after=first_denial.number - 1)
-        remaining, _ = _trace_denials(each for each in requests if each.state in (DENIED, CONFIRMED, RELEASED))
-        rows.update(denial.row for denial in remaining)
-    return rows & denials.keys()
+    bookings = list(bookings)
+    return DenialTrace.around(history, bookings).open_rows.intersection(booking.row for booking in bookings)
 
 
 def replacement_of(history: RequestHistory, denial: Booking) -> Booking | None:
     """Return the request that has taken the place of a denied one, if any (see `open_denials`)."""
-    _, replacements = _trace_denials(_requests_that_may_replace_denials(history, denial.term.name))
+    replacements = DenialTrace(_requests_that_may_replace_denials(history, denial.term.name)).replacements
     latest = denial
     while latest.number in replacements and replacements[latest.number].number > latest.number:
         latest = replacements[latest.number]
@@ -189,61 +174,16 @@ def denial_replaced_by(history: RequestHistory, booking: Booking) -> Booking | N
     earlier = list(history.search(lambda other: other.program == booking.program, term, [DENIED], booking.number))
     if not earlier:
         return None
-    _, replacements = _trace_denials(_requests_that_may_replace_denials(history, term))
+    replacements = DenialTrace(_requests_that_may_replace_denials(history, term)).replacements
     for denial in earlier:
         if denial.number in replacements and replacements[denial.number].number == booking.number:
             return denial
     return None
 
 
-def _trace_denials(requests: Iterable[Booking]) -> tuple[list[Booking], dict[int, Booking]]:
-    """Return the denials that no later request has replaced and, by the number of each other one, its replacement."""
-    denials = defaultdict[tuple[int, str, int, bool], list[Booking]](list)
-    replacements: dict[int, Booking] = {}
-    for booking in requests:
-        if booking.is_undone:
-            continue
-        original = booking.at(0)
-        requirements = original.requirements
-        if origin := original.origin:
-            replacements |= dict.fromkeys(origin.replaces, booking)
-        # A later request for a list of dates leaves out those that are over, so only the last week counts.
-        weeks = requirements.weeks
-        if weeks and requirements.dates and not requirements.origin:
-            weeks = 1 << (weeks.bit_length() - 1)
-        has_classrooms = original.parameters.classrooms > 0
-        keys = [(booking.faculty_id, fold_for_search(name), weeks, has_classrooms) for name in booking.registered_names]
-        for key in denials.keys() & keys:
-            replaced_denials = _replaced_denials(denials[key], original)
-            replacements |= {denial.number: booking for denial in replaced_denials}
-            denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]
-        if booking.state == DENIED:
-            denials[keys[0]].append(booking)
-    remaining = chain.from_iterable(denials.values())
-    return [denial for denial in remaining if denial.number not in replacements], replacements
-
-
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program and section, followed by the names of cross-listed sections."""
     return history.booking(row).registered_names
-
-
-def _replaced_denials(denials: Sequence[Booking], request: Booking) -> Sequence[Booking]:
-    """Return those of a section's denials that a request replaces: the ones at its times, or else the latest one.
-
-    An import can request each meeting of a section separately, and those requests do not replace each other. If it
-    recorded an origin, that names the requests at other times that it replaces.
-    """
-    overlapping_denials = [denial for denial in denials if Times.of(denial.hours).overlaps(Times.of(request.hours))]
-    if overlapping_denials or request.requirements.origin:
-        return overlapping_denials
-    return [denial for denial in denials if not _were_imported_together(denial, request)][-1:]
-
-
-def _were_imported_together(earlier: Booking, later: Booking) -> bool:
-    """Estimate whether two requests without an origin were imported together."""
-    gap_us = later.history.ts_us(later.number) - earlier.history.ts_us(earlier.number)
-    return gap_us < _IMPORT_US and all(_IMPORTED_ID.fullmatch(each.transaction_id) for each in (earlier, later))
 
 
 def _requests_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[Booking]:

@@ -10,31 +10,32 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
-from projections.rooms.queries.pending_decisions import open_denials_among
+from projections.rooms.queries.denial_trace import DenialTrace
 
 
 class PersonalBooking(Booking):
     """A booking with only one person's meetings in `to_state`, and so in the effects of its steps.
 
-    They are all of its meetings if the person asked for it, and otherwise those that they teach.
+    They are all of its meetings if the person asked for it, and otherwise those that they teach. A denied class
+    no longer has the meetings in `superseded`.
     """
 
-    __slots__ = ("account",)
+    __slots__ = ("account", "superseded")
 
-    def __init__(self, booking: Booking, account: str) -> None:
+    def __init__(self, booking: Booking, account: str, superseded: Times = NEVER) -> None:
         super().__init__(booking.history, booking.row, booking.seq)
-        self.account = account
+        self.account, self.superseded = account, superseded
 
     def at(self, seq: int) -> PersonalBooking:
-        return PersonalBooking(super().at(seq), self.account)
+        return PersonalBooking(super().at(seq), self.account, self.superseded)
 
     @property
     def times_of_others(self) -> Times:
-        """The meetings that are not this person's."""
+        """The meetings that belong to other people, or to a later booking."""
         requirements = self.requirements
         if self.owner == self.account or (self.account in requirements.accounts and not requirements.assignments):
-            return NEVER
-        return ALWAYS - taught_meetings(requirements, self.account)
+            return self.superseded
+        return (ALWAYS - taught_meetings(requirements, self.account)) | self.superseded
 
     def is_own(self, meeting: Occurrence) -> bool:
         """Return whether a meeting is this person's, or would be if it had not been cancelled."""
@@ -67,18 +68,24 @@ def personal_bookings(history: RequestHistory, account: str) -> list[PersonalBoo
 
 
 def scheduled_among(history: RequestHistory, bookings: Iterable[PersonalBooking]) -> list[PersonalBooking]:
-    """Return the bookings that have meetings: those in force, released after they met, or still without a room."""
+    """Return the bookings that have meetings: those in force, with or without a room, and those that have met."""
     bookings = list(bookings)
-    # An import leaves ended and replaced requests behind, which were never a lecturer's classes.
-    open_denials = open_denials_among(history, bookings)
-    return [each for each in bookings if each.state == CONFIRMED or each.past_placements or each.row in open_denials]
+    superseded, scheduled = DenialTrace.around(history, bookings).superseded_meetings(), []
+    for booking in bookings:
+        if booking.state == CONFIRMED or booking.past_placements:
+            scheduled.append(booking)
+        elif booking.row in superseded:
+            denial = PersonalBooking(booking, booking.account, superseded[booking.row])
+            if denial.to_state().meetings:
+                scheduled.append(denial)
+    return scheduled
 
 
 def is_shown_to_instructors(history: RequestHistory, step: BookingStep) -> bool:
     """Return whether a change and its reason may appear on an instructor's page and in their mail."""
     if not history.is_published(step.after.term.name, step.seq):
         return False
-    if step.kind != "Corrected":
+    if step.kind != "Corrected" or step.after.state == DENIED:
         return True
     # The reason for new accounts or details is written for staff, and is often about a colleague.
     before, after = step

@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.directory.events import PersonRemoved
+from projections.rooms.domain.instructors import carry_instructors, taught_meetings
 from projections.rooms.domain.requirements import NamedTexts, Requirements
 from projections.rooms.domain.term_rules import DECLINED, REQUESTER_ROLE, Rejection, owner_of
 from projections.rooms.history.booking import Booking, BookingStep
@@ -55,7 +56,7 @@ class Reader(NamedTuple):
             return False
         if is_by_lecturer:
             return owner_of(step.person or "") == self.account
-        return data_class is TEXT and has_reason_for_lecturer(history, step)
+        return data_class is TEXT and has_reason_for_lecturer(history, step, self.account)
 
     def may_read_term(self, history: RequestHistory, term: str, at: int | None = None) -> bool:
         """Return whether the reader may see a term's timetable, now or as it was after event `at`."""
@@ -109,7 +110,24 @@ def _find_last_removal(history: RequestHistory, account: str, _generation: int) 
     return 0
 
 
-def has_reason_for_lecturer(history: RequestHistory, step: BookingStep) -> bool:
+def has_reason_for_lecturer(history: RequestHistory, step: BookingStep, account: str) -> bool:
+    """Return whether staff wrote a step's reason about a lecturer's request, or a meeting that they taught then."""
+    step = history.booking(step.after.row).step_at(step.seq)  # a view may lack accounts or meetings
+    return _has_own_reason(history, step) and (account == step.after.owner or _was_taught_by(step, account))
+
+
+def _was_taught_by(step: BookingStep, account: str) -> bool:
+    effect = step.effect()
+    old = effect.old_requirements
+    # An added meeting counts for whoever had it before any handover in the same step.
+    carried = carry_instructors(old, effect.requirements, effect.calendar)
+    for requirements, groups in ((old, effect.removed), (old, effect.moved), (carried, effect.added)):
+        if any(group.when.times.overlaps(taught_meetings(requirements, account)) for group in groups):
+            return True
+    return False
+
+
+def _has_own_reason(history: RequestHistory, step: BookingStep) -> bool:
     """Return whether staff wrote a step's reason about this booking. That of a closure or swap may concern others."""
     booking = step.after
     if step.role == REQUESTER_ROLE:

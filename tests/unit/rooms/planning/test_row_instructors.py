@@ -187,7 +187,7 @@ def test_both_instructors_hear_of_a_handover_by_list(seats, rooms):
     seq = registrar.seq
     send_in_week_four(registrar, f"Physics,1,{seats},Mo 8-10,{rooms},{BO}\n", header)
     assert weeks(registrar, BO) == {"Mon": span(4, 15)}
-    assert weeks(registrar, ANA) == ({} if seats == 500 else {"Mon": span(1, 3)})
+    assert weeks(registrar, ANA) == {"Mon": span(1, 3)}
     notices = find_notices(registrar.history, seq + 1, registrar.seq)
     [lost], [gained] = notices[f"owner:{ANA}"], notices[f"owner:{BO}"]
     assert lost.lost == gained.gained != lost.gained

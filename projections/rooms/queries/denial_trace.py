@@ -1,0 +1,128 @@
+"""Internal: which requests took the place of denied ones. *Today*, personal calendars and mail share this rule."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import timedelta
+from typing import Final
+
+from es.name_validation import fold_for_search
+from projections.rooms.domain.ended_meetings import meetings_ending_in, times_between
+from projections.rooms.domain.moment import Moment
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import DENIED, RequestHistory
+
+_IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
+"""Imports derive their transaction ids as UUIDs of version 5."""
+
+_IMPORT_US: Final = 10_000_000
+"""Longer than an import takes between two meetings of a section, and shorter than it takes to edit a file."""
+
+
+class DenialTrace:
+    """The denials among some requests, which must be in order. See `pending_decisions.open_denials` for the rule.
+
+    - `replacements`: by the number of a replaced denial, the latest request that took its place
+    - `open_rows`: the denials that were neither replaced nor dismissed
+    """
+
+    def __init__(self, requests: Iterable[Booking]) -> None:
+        self.replacements: dict[int, Booking] = {}
+        self._successors = defaultdict[int, list[Booking]](list)  # including those that were undone
+        self._denials: list[Booking] = []
+        self._unreplaced = defaultdict[tuple[object, ...], list[Booking]](list)
+        for booking in requests:
+            if booking.state == DENIED or booking.confirmed_seq:
+                self._add(booking)
+        remaining = (denial for denial in self._denials if denial.number not in self.replacements)
+        self.open_rows = {denial.row for denial in remaining if not denial.dismissed_seq}
+
+    @classmethod
+    def around(cls, history: RequestHistory, bookings: Iterable[Booking]) -> DenialTrace:
+        """Trace the denials among a few bookings, without every other denial of their terms."""
+        requests = {booking.row: booking for booking in bookings}
+        denials = [booking for booking in requests.values() if booking.state == DENIED]
+        requests |= {booking.row: booking for booking in namesakes(history, denials)}
+        return cls(requests[row] for row in sorted(requests) if denials)
+
+    def _add(self, booking: Booking) -> None:
+        original, is_undone, denials = booking.at(0), booking.is_undone, self._unreplaced
+        requirements, origin = original.requirements, original.origin
+        # A later request for a list of dates leaves out those that are over, so only the last week counts.
+        weeks = requirements.weeks
+        if weeks and requirements.dates and not requirements.origin:
+            weeks = 1 << (weeks.bit_length() - 1)
+        keys = [(section, weeks, original.parameters.classrooms > 0) for section in section_keys(booking)]
+        numbers = set(origin.replaces if origin else ())
+        for key in denials.keys() & keys:
+            replaced = _replaced_denials(denials[key], original)
+            numbers.update(denial.number for denial in replaced)
+            denials[key] = [denial for denial in denials[key] if is_undone or denial not in replaced]
+        for number in numbers:
+            self._successors[number].append(booking)
+        if not is_undone:
+            self.replacements |= dict.fromkeys(numbers, booking)
+            if booking.state == DENIED:
+                denials[keys[0]].append(booking)
+                self._denials.append(booking)
+
+    def superseded_meetings(self) -> dict[int, Times]:
+        """Return, by row, the meetings that each denial lost to its successors or its dismissal. It keeps its past."""
+        periods, meetings = dict[int, Times](), dict[int, Times]()
+        for denial in reversed(self._denials):
+            if (calendar := denial.calendar) is None or not denial.requirements.hours:
+                meetings[denial.row] = NEVER if denial.row in self.open_rows else ALWAYS
+                continue
+            period = _times_from(denial, denial.dismissed_seq, calendar) if denial.dismissed_seq else NEVER
+            for successor in self._successors[denial.number]:
+                period |= _period_in_force(successor, calendar) | periods.get(successor.row, NEVER)
+            periods[denial.row], meetings[denial.row] = period, meetings_ending_in(denial.requirements, period)
+        return meetings
+
+
+def section_keys(booking: Booking) -> list[tuple[str, int, str]]:
+    term = booking.parameters.term
+    return [(term, booking.faculty_id, fold_for_search(name)) for name in booking.registered_names]
+
+
+def namesakes(history: RequestHistory, denials: Sequence[Booking]) -> Iterator[Booking]:
+    """Yield the requests whose names let them replace one of these denials."""
+    names = [name for denial in denials for name in denial.registered_names]
+    for term in {denial.term.name for denial in denials}:
+        yield from history.bookings_with_names(term, names, after=next(history.bookings(term, [DENIED])).number - 1)
+
+
+def _period_in_force(booking: Booking, calendar: TermCalendar) -> Times:
+    if booking.is_undone and not booking.past_placements:
+        return NEVER
+    period, today = _times_from(booking, booking.number, calendar), booking.history.moment(booking.number).day
+    # A request for past weeks too replaces all their meetings, whatever the weekday.
+    for day, _, _ in booking.dated_times(Times.of(booking.hours)).occurrences()[:1]:
+        period |= calendar.days(day - timedelta(day.weekday() if day < today else 0))
+    return period - _times_from(booking, booking.ended_seq, calendar) if booking.is_undone else period
+
+
+def _times_from(booking: Booking, seq: int, calendar: TermCalendar) -> Times:
+    return ALWAYS - times_between(Moment(calendar.first, 0), booking.history.moment(seq), calendar)
+
+
+def _replaced_denials(denials: Sequence[Booking], request: Booking) -> Sequence[Booking]:
+    """Return those of a section's denials that a request replaces: the ones at its times, or else the latest one.
+
+    An import can request each meeting of a section separately, and those requests do not replace each other. If it
+    recorded an origin, that names the requests at other times that it replaces.
+    """
+    overlapping_denials = [denial for denial in denials if Times.of(denial.hours).overlaps(Times.of(request.hours))]
+    if overlapping_denials or request.requirements.origin:
+        return overlapping_denials
+    return [denial for denial in denials if not _were_imported_together(denial, request)][-1:]
+
+
+def _were_imported_together(earlier: Booking, later: Booking) -> bool:
+    """Estimate whether two requests without an origin were imported together."""
+    gap_us = later.history.ts_us(later.number) - earlier.history.ts_us(earlier.number)
+    return gap_us < _IMPORT_US and all(_IMPORTED_ID.fullmatch(each.transaction_id) for each in (earlier, later))
