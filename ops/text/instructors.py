@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
+from ops.text.amendments import summarize_meetings
 from ops.text.dates import meetings_in_words
 from ops.text.translations import Translations
+from projections.rooms.domain.clashes import Clash
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.instructors import handed_over_meetings, taught_meetings
+from projections.rooms.domain.instructors import carry_instructors, handed_over_meetings, taught_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -27,9 +29,26 @@ def instructors_in_words(
 def handover_in_words(
     old: Requirements, new: Requirements, calendar: TermCalendar | None, translate: Translations
 ) -> Iterator[str]:
-    """Yield a phrase for the meetings that get other instructors, without naming the accounts."""
-    meetings = DatedTimes(handed_over_meetings(old, new, calendar), new.times, calendar)
-    if meetings.times and not meetings.covers_all_times:
-        yield translate("effects.instructors", when=meetings_in_words(meetings, translate))
-    elif meetings.times or old.accounts != new.accounts:
-        yield translate("effects.accounts")
+    """Yield a phrase for each instructor who loses or gains meetings. Only staff may see the result."""
+    if not DatedTimes(handed_over_meetings(old, new, calendar), new.times, calendar).times:
+        if old.accounts != new.accounts:
+            yield translate("effects.accounts")
+        return
+    old = carry_instructors(old, new, calendar)
+    for key, more, fewer in (("effects.no_longer_taught", old, new), ("effects.now_taught", new, old)):
+        for account in more.instructors:
+            when = DatedTimes(taught_meetings(more, account) - taught_meetings(fewer, account), new.times, calendar)
+            if when.times:
+                yield translate(
+                    key, account=account, when=meetings_in_words(when, translate) or translate("reason.all_week")
+                )
+
+
+def clashes_in_words(clashes: Iterable[Clash], translate: Translations) -> list[str]:
+    """Return a sentence for each clash. Only staff may see the result."""
+    return [
+        translate(
+            "instructors.clash", account=account, name=name, other=other, when=summarize_meetings(when, translate)
+        )
+        for _, account, name, other, when in clashes
+    ]

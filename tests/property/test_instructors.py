@@ -6,7 +6,7 @@ The model is a table of dated meetings, each with its set of accounts. It shares
 from __future__ import annotations
 
 from collections import Counter
-from datetime import date, datetime, timedelta
+from datetime import datetime, timedelta
 from itertools import product
 from random import Random
 from uuid import uuid4
@@ -14,7 +14,6 @@ from uuid import uuid4
 import pytest
 from icalendar import Calendar
 
-from nodes.rooms import principals
 from ops.config.time_zone import display_zone
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
@@ -23,7 +22,6 @@ from ops.services.bookings.fields import BookingFields
 from ops.services.calendars.calendar_files import render_feed_calendar
 from ops.services.calendars.calendar_sections import select_feed_sections
 from ops.services.days import DayRange
-from ops.services.plans import Actor
 from ops.web.mail.messages import draft_messages
 from ops.web.views.personal_week import PersonalWeek
 from projections.rooms.audit.checker import check_rooms
@@ -36,25 +34,26 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import WHOLE_TERM
 from projections.rooms.queries.notices import find_notices
 from projections.rooms.queries.undo import UndoRefused, inverse_of
+from tests.property.replaced_classes import (
+    ACTOR,
+    CLASS_DAYS,
+    FIRST_DAY,
+    HEADER,
+    PEOPLE,
+    WEEKS,
+    SeveralClasses,
+    hours_text,
+)
 from tests.unit.ops.web.mail.campus import CONFIG
 from tests.unit.rooms.personal_meetings import personal_meetings
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import OPERATOR, TEXTS, Registrar
 
-FIRST_DAY, WEEKS = date(2026, 8, 31), 15
-DAYS = "MO", "TU", "WE", "TH", "FR"
-PEOPLE = tuple(f"{name}@example.edu" for name in ("ana", "bo", "cy", "di"))
 GUEST = "guest@example.edu"
-HEADER = "Course,Section,Students,Hours,accounts\n"
-ACTOR = Actor.with_key(principals.OPERATOR)
-HANDOVERS = "send_list", "hand_over", "hand_over_weekly_time", "substitute"
+HANDOVERS = "send_list", "hand_over", "hand_over_one_person", "hand_over_weekly_time", "substitute"
 OPERATIONS = (
     *HANDOVERS, "write_back", "move", "change_hours", "cancel", "restore", "take_room", "undo", "undo", "wait", "wait",
 )  # fmt: skip
-
-
-def hours_text(weekday, hour):
-    return f"{DAYS[weekday]} {hour:02}:00-{hour + 1:02}:00"
 
 
 class Meeting:
@@ -105,9 +104,6 @@ class Term:
     def some_people(self):
         return tuple(sorted(self.random.sample(PEOPLE, self.random.choice((1, 1, 1, 2)))))
 
-    def class_days(self):
-        return [FIRST_DAY + timedelta(weekday, weeks=week) for week in range(WEEKS) for weekday in range(5)]
-
     def booking(self):
         return self.registrar.history.bookings_with_id(self.key[1])[0]
 
@@ -123,8 +119,14 @@ class Term:
         text = "".join(f"Physics,1,20,{hours_text(*hours)},{' '.join(accounts)}\n" for hours, accounts in rows)
         self.registrar.send(text, HEADER, since=since)
 
-    def change(self, days=None, during=(), restore=False, **fields):
-        change = BookingChange(fields=BookingFields(**fields), days=days or DayRange(), during=during, restore=restore)
+    def change(self, days=None, during=(), restore=False, instead_of="", **fields):
+        change = BookingChange(
+            fields=BookingFields(**fields),
+            days=days or DayRange(),
+            during=during,
+            restore=restore,
+            instead_of=instead_of,
+        )
         plan = plan_change(self.registrar.history, ACTOR, self.key, change, Attempt())
         assert isinstance(answer := self.registrar.driver.do(plan.command), TermChangeResult), answer
 
@@ -148,10 +150,18 @@ class Term:
         self.change(DayRange(first=day), accounts=accounts)
         self.assign(accounts, lambda meeting: meeting.shown[0] >= day)
 
+    def hand_over_one_person(self):
+        accounts, chosen = self.some_people(), self.random.choice(self.upcoming())
+        former, day = self.random.choice(sorted(chosen.accounts)), chosen.at[0]
+        self.change(DayRange(first=day), instead_of=former, accounts=accounts)
+        for meeting in self.meetings:
+            if meeting.shown[0] >= day and former in meeting.accounts:
+                meeting.accounts = (meeting.accounts - {former}).union(accounts)
+
     def hand_over_weekly_time(self):
         accounts, (day, hour) = self.some_people(), self.random.choice(self.upcoming()).at
         self.change(during=parse_meeting_times([hours_text(day.weekday(), hour)]), accounts=accounts)
-        days = [each for each in self.class_days() if each >= self.today and each.weekday() == day.weekday()]
+        days = [each for each in CLASS_DAYS if each >= self.today and each.weekday() == day.weekday()]
         self.assign(accounts, lambda meeting: meeting.shown[0] in days and meeting.shown[1] == hour)
 
     def substitute(self):
@@ -168,7 +178,7 @@ class Term:
     def move(self):
         meeting = self.random.choice(self.upcoming())
         (day, hour), taken = meeting.at, {each.at for each in self.meetings}
-        days = [each for each in self.class_days() if self.today <= each and abs((each - day).days) < 9]
+        days = [each for each in CLASS_DAYS if self.today <= each and abs((each - day).days) < 9]
         new = self.random.choice(sorted(set(product(days, (15, 17, 19))) - taken))
         during = parse_meeting_times([hours_text(day.weekday(), hour)])
         self.change(DayRange(on=day), during, dates=((str(new[0]), new[1] * 60, new[1] * 60 + 60),))
@@ -247,7 +257,7 @@ class Term:
         elif operation == "undo" or (operation == "wait" and self.undoable and self.undoable[0] not in HANDOVERS):
             self.undoable = None  # the model has no rule for a late undo of new times
         for account, timetable in self.timetables().items():
-            self.check_page_and_feed(account, timetable)
+            check_page_and_feed(self.registrar.history, account, timetable)
             changed_days = {day for day, _, _ in timetable ^ before[account]}
             assert self.is_whole_term or all(day >= self.today for day in changed_days), operation
             self.check_mail(account, seq, before[account], timetable, operation)
@@ -261,21 +271,6 @@ class Term:
                 rooms = [room for room, start, _ in booking.meetings_on(day) if start == hour * 60]
                 timetables[account].add((day, hour, booking.term.catalog.ids[rooms[0]] if rooms else ""))
         return timetables
-
-    def check_page_and_feed(self, account, timetable):
-        history = self.registrar.history
-        listed = [(meeting.day, meeting.start // 60) for meeting, _ in personal_meetings(history, account)]
-        assert listed == sorted(each[:2] for each in timetable)
-        week = PersonalWeek(history, account, FIRST_DAY, TEXTS)
-        week.days = self.class_days()
-        entries = [
-            (each.meeting.day, each.meeting.start // 60, each.rooms) for each in week.entries() if each.takes_place
-        ]
-        assert entries == sorted(timetable)
-        feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, "person", account), "feed"))
-        starts = [(event.start.astimezone(display_zone()), event["LOCATION"]) for event in feed.events]
-        events = [(start.date(), start.hour, "" if "No room" in room else room) for start, room in starts]
-        assert sorted(events) == sorted(timetable)
 
     def check_mail(self, account, seq, before, after, operation):
         history, recipient = self.registrar.history, f"owner:{account}"
@@ -294,6 +289,33 @@ class Term:
             assert {(day, start // 60) for day, start, _ in meetings} == {each[:2] for each in expected}
 
 
+def check_page_and_feed(history, account, timetable):
+    listed = [(meeting.day, meeting.start // 60) for meeting, _ in personal_meetings(history, account)]
+    assert listed == sorted(each[:2] for each in timetable)
+    week = PersonalWeek(history, account, FIRST_DAY, TEXTS)
+    week.days = CLASS_DAYS
+    entries = [(each.meeting.day, each.meeting.start // 60, each.rooms) for each in week.entries() if each.takes_place]
+    assert [each[:2] for each in entries] == listed
+    assert sorted(entries) == sorted(timetable)
+    feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, "person", account), "feed"))
+    starts = [(event.start.astimezone(display_zone()), event["LOCATION"]) for event in feed.events]
+    events = [(start.date(), start.hour, "" if "No room" in room else room) for start, room in starts]
+    assert sorted(events) == sorted(timetable)
+
+
+def run_several_classes(seeds, monkeypatch):
+    done = Counter()
+    for seed in seeds:
+        term = SeveralClasses(seed, monkeypatch)
+        for _ in range(30):
+            term.step()
+            for account in PEOPLE:
+                check_page_and_feed(term.registrar.history, account, term.timetable(account))
+        assert check_rooms(term.registrar.driver.batches) == [], seed
+        done += term.done
+    return done
+
+
 def run_histories(seeds, monkeypatch):
     done = Counter()
     for seed in seeds:
@@ -307,11 +329,18 @@ def run_histories(seeds, monkeypatch):
 
 @pytest.mark.slow
 def test_page_feed_and_mail_agree_with_the_model(monkeypatch):
-    done = run_histories(range(8), monkeypatch)
+    done = run_histories(range(12), monkeypatch)
     assert done.keys() >= {*OPERATIONS, "late undo", "prompt undo"} - {"write_back", "wait"}
 
 
+@pytest.mark.slow
+def test_denied_and_swapped_classes_agree_with_the_model(monkeypatch):
+    done = run_several_classes(range(6), monkeypatch)
+    assert done.keys() >= {*SeveralClasses.OPERATIONS, "clash"} - {"wait"}
+
+
 @pytest.mark.prove
-@pytest.mark.parametrize("first_seed", range(8, 208, 50))
+@pytest.mark.parametrize("first_seed", range(12, 212, 50))
 def test_more_histories(monkeypatch, first_seed):
     run_histories(range(first_seed, first_seed + 50), monkeypatch)
+    run_several_classes(range(first_seed, first_seed + 15), monkeypatch)

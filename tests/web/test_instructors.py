@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from tests.process.running_cluster import aulario
 from tests.web.requesters import TERM, ProxyClient, linked_requester, open_term, proxied_site
+
+SUCCESSORS = "New lecturers’ accounts"
 
 
 @pytest.fixture(scope="module")
@@ -58,20 +61,23 @@ def test_coordinator_names_a_substitute_and_a_successor(site, check_look):
     assert (coordinator.value("#desde"), coordinator.value("#hasta")) == ("2026-08-25", "2026-08-25")
     assert lecturer.get(coordinator.url).status == 403
     check_look(site.browse(coordinator.url.removeprefix(site.url), "faculty:1", language="es"), "instructor-form")
-    coordinator.fill("Lecturers' accounts", "Marta Gil")
+    coordinator.fill(SUCCESSORS, "Marta Gil")
     coordinator.submit()
     assert "Marta Gil" in coordinator.text("#cuentas-error")
-    coordinator.fill("Lecturers' accounts", "marta@example.edu")
+    coordinator.fill(SUCCESSORS, "marta@example.edu")
     coordinator.submit()
-    assert "change of instructors: august 25" in coordinator.text("main").lower()
+    assert "now taught by marta@example.edu: august 25" in coordinator.text("main").lower()
     check_look(coordinator, "instructor-preview")
     coordinator.submit()
 
     coordinator.click("Show the booking")
     coordinator.click("Change the lecturer")
-    for label, text in ("Lecturers' accounts", "nora@example.edu"), ("First day", ""), ("Last day", ""):
+    for label, text in (SUCCESSORS, "nora@example.edu"), ("First day", ""), ("Last day", ""):
         coordinator.fill(label, text)
     coordinator.fill("Only at these weekly times", "Th 8-9")
+    coordinator.submit()
+    assert "teaches none of these meetings" in coordinator.text("[role=alert]")
+    coordinator.select("Lecturer to replace", thursday)
     coordinator.submit()
     coordinator.submit()
     coordinator.click("Show the booking")
@@ -91,3 +97,56 @@ def test_feed_has_a_class_without_a_room_and_suggests_a_refresh_interval(site):
     feed = lecturer.get(lecturer.value("#enlace")).text
     assert feed.count("BEGIN:VEVENT") == feed.count("LOCATION:Sin aula / No room") == 17
     assert "REFRESH-INTERVAL;VALUE=DURATION:PT1H" in feed and "X-PUBLISHED-TTL:PT1H" in feed
+
+
+def test_handover_leaves_the_co_teacher_alone_and_names_both_lecturers(site, check_look):
+    tuesday, thursday = import_class(site, "Logic", "A-4")
+    lecturer = ProxyClient(site, tuesday)
+    lecturer.click(lecturer.find("#next"))
+    coordinator = site.browse(lecturer.url.removeprefix(site.url), "faculty:1", language="en")
+    coordinator.check("This and all later meetings")
+    coordinator.click("Change the lecturer")
+    coordinator.fill(SUCCESSORS, "olga@example.edu")
+    coordinator.fill("Displayed name", "Dr Olga")
+    check_look(coordinator, "handover-form")
+    coordinator.submit()
+    when = "Tue 8:00–9:00, August 25 to November 24"
+    sentences = f"No longer taught by {tuesday}: {when}.", f"Now taught by olga@example.edu: {when}."
+    assert [text for text in coordinator.texts("#effects li") if "@" in text] == list(sentences)
+    check_look(coordinator, "handover-preview")
+    coordinator.submit()
+    coordinator.click("Show the booking")
+    assert all(text in coordinator.text("main") for text in (*sentences, "Dr Olga"))
+    weeks = [ProxyClient(site, account).texts("#week h3") for account in (tuesday, "olga@example.edu", thursday)]
+    assert weeks == [[], ["Tuesday, August 25"], ["Thursday, August 27"]]
+
+
+def test_pages_and_commands_name_the_other_class_of_a_clash(site, check_look):
+    options = "--term", TERM, "--faculty", 1, "--account", "pia@example.edu", "--dir", site.cluster.directory
+
+    def run(*arguments):
+        result = aulario(*arguments, *options)
+        assert result.returncode == 0, result.stderr
+        return [line for line in result.stderr.splitlines() if "Clash" in line]
+
+    assert run("request", "Piano", 1, 0, "--when", "Fr 15-16") == []
+    [note] = run("request", "Harp", 1, 0, "--when", "Fr 15-16")
+    assert "has both Harp and Piano" in note
+    accounts = "--account", "una@example.edu", "--account", "vic@example.edu"
+    [viola] = site.rows("request", "Viola", 1, 0, "--when", "Fr 14-17", "--term", TERM, "--faculty", 1, *accounts)
+    change = "change", viola["transaction_id"], "--on", "2026-08-28", "--instead-of", "Una@example.edu"
+    notes = run(*change, "--dry-run")
+    assert notes[0] == "note: Clash: pia@example.edu has both Viola and Piano (August 28, 15:00–16:00)"
+
+    lecturer = ProxyClient(site, "una@example.edu")
+    lecturer.click(lecturer.find("#next"))
+    coordinator = site.browse(lecturer.url.removeprefix(site.url), "faculty:1", language="en")
+    coordinator.click("Change the lecturer")
+    coordinator.fill(SUCCESSORS, "pia@example.edu")
+    coordinator.submit()
+    assert [f"note: {text}" for text in coordinator.texts("p.warning")] == notes
+    assert coordinator.text("#effects").count("No longer taught") == 2
+    check_look(coordinator, "clash-preview")
+
+    assert run(*change) == notes
+    assert [len(ProxyClient(site, f"{name}@example.edu").texts("#week h3")) for name in ("una", "vic")] == [0, 1]

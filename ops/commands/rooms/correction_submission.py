@@ -38,13 +38,14 @@ from ops.services.bookings.correction_effects import (
 from ops.services.bookings.corrections import find_concurrent_changes
 from ops.services.bookings.effect_records import effects_to_json
 from ops.services.bookings.shared_closures import moves_needed_in_other_terms
-from ops.services.plans import Actor, CommandPlan
+from ops.services.plans import Actor, CommandPlan, ReadHistory
 from ops.services.server_requests import command_to_request
 from ops.services.terms.term_dates import find_term_calendar
 from ops.text.actors import person_in_words
 from ops.text.corrections import closures_in_words, section_state_in_words
 from ops.text.effects import effects_in_words
 from ops.text.formatting import printable_text
+from ops.text.instructors import clashes_in_words
 from ops.text.output_formats import JSON
 from ops.text.translations import get_translations
 from projections.rooms.commands import (
@@ -60,6 +61,7 @@ from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.correction_preview import RejectedRequest
+from projections.rooms.queries.clashes import clashes_of_effects
 
 ENGLISH: Final = get_translations("en")
 
@@ -130,6 +132,7 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
         if history is None:
             return _build_reply_details(draft, None, (), sender.output)
         effects = applied_effects(history, draft.command, seq, today())
+        _print_clashes(lambda: history, draft.command, effects)
         is_closure = isinstance(draft.command, CorrectPlacements) and bool(draft.command.closes)
         rejected_requests = requests_rejected_by(history, seq) if is_closure and seq else ()
         return _build_reply_details(draft, effects, rejected_requests, sender.output)
@@ -176,10 +179,17 @@ def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoRe
     if (refusal := result.refusal) is not None:
         lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain_refusal(refusal, draft, sender)
         raise OperationError("\n".join(map(printable_text, lines)), REFUSED)
+    _print_clashes(local_log(sender.cluster).stored, command, result.effects)
     fields = {"faculty_id": command.faculty_id} if isinstance(command, Release) else {"semester": command.term}
     print_dry_run(
         fields, _build_reply_details(draft, result.effects, result.rejected_requests, sender.output), sender.output
     )
+
+
+def _print_clashes(read_history: ReadHistory, command: BookingCommand, effects: Sequence[BookingEffect]) -> None:
+    if isinstance(command, CorrectPlacements) and command.amendments:
+        for text in clashes_in_words(clashes_of_effects(read_history(), command.term, effects, today()), ENGLISH):
+            echo(printable_text(f"note: {text}"), err=True)
 
 
 def _build_reply_details(

@@ -17,6 +17,7 @@ from ops.services.errors import InvalidInput, NotFound
 from ops.services.plans import Actor, CommandPlan, Note
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.instructors import taught_meetings, with_successors
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -37,15 +38,22 @@ class BookingChange:
     """New values for the meetings on `days` that overlap `during`. Raises InvalidInput.
 
     Without values, `days` are the series' new first and last day. `restore` restores the meeting of one day.
+    With `instead_of`, the accounts replace only that instructor. `instructor_name` is the name to display afterwards.
     """
 
     fields: BookingFields
     days: DayRange = field(default_factory=DayRange)
     during: Hours = ()
     restore: bool = False
+    instead_of: str = ""
+    instructor_name: str | None = None
 
     def __post_init__(self) -> None:
         self.days.require_order()
+        if self.instead_of and self.fields.values.keys() - {"assignments", "details"} != {"accounts"}:
+            raise InvalidInput("instead_of", "invalid_input.instead_of")
+        if self.instructor_name is not None and self.days.end is not None:
+            raise InvalidInput("instructor_name", "invalid_input.name_of_substitute")
         if self.restore and (self.fields.values or not self.is_for_one_day):
             raise InvalidInput("restore", "invalid_input.restore")
         if not (self.restore or self.fields.values) and (self.days.start == self.days.end or self.during):
@@ -114,4 +122,13 @@ def _build_amendment(editor: BookingEditor, change: BookingChange, notes: list[N
                 notes.append(describe_hours(values["hours"], change.fields.weeks or booking.requirements.weeks))
     if change.during and "dates" not in values and values.keys() - {"assignments"} != {"accounts"}:
         raise InvalidInput("during", "invalid_input.during_without_date")
-    return editor.build_amendment(scope, **values)
+    command = editor.build_amendment(scope, **values)
+    [amendment] = command.amendments
+    if former := change.instead_of.strip().lower():
+        if not taught_meetings(booking.requirements, former).overlaps(editor.require_meetings(scope)):
+            raise InvalidInput("instead_of", "invalid_input.not_instructor", {"account": former})
+        new = with_successors(booking.requirements, former, values["accounts"])
+        amendment = amendment._replace(accounts=new.accounts, assignments=new.assignments)
+    if change.instructor_name is not None:
+        amendment = amendment._replace(details=BookingFields(details=(("instructor", change.instructor_name),)).details)
+    return command._replace(amendments=(amendment,))

@@ -16,6 +16,7 @@ from ops.services.imports.bulk_submit import BulkSubmission, current_rooms
 from ops.services.imports.import_preview import unreadable_row_section
 from ops.text.diagnostics import diagnostics_in_words
 from ops.text.import_plans import other_times_in_words, section_name
+from ops.text.instructors import clashes_in_words
 from ops.text.meeting_times import join_with_and
 from ops.text.refusals import ENGLISH
 from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, meetings_in_words, reason_in_words
@@ -154,6 +155,12 @@ class ImportReport:
             group for group in self._parsed_file.combined_listings if group.request.transaction_id not in repeated_ids
         ]
 
+    @cached_property
+    def clashes(self) -> list[str]:
+        """Those of the rows' notes that warn of an instructor's clash."""
+        rows = self._preview.rows if self._preview else ()
+        return clashes_in_words((clash for row in rows for clash in row.clashes), self._translate)
+
     def notes_for_kinds(self, *kinds: RowKind) -> Mapping[str, Sequence[RowResult]]:
         """Return the distinct notes on the rows of these kinds, each with its rows."""
         notes = defaultdict[str, list[RowResult]](list)
@@ -272,6 +279,7 @@ class ImportReport:
 
     def _row_notes(self, first: PreviewRow, latest: PreviewRow, status: str) -> Iterator[str]:
         translate, calendar, request = self._translate, self.calendar, first.wish
+        yield from clashes_in_words(first.clashes, translate)
         if latest.too_small:
             yield translate(
                 "imports.notes.too_small", rooms=join_with_and(latest.too_small, translate), count=len(latest.too_small)

@@ -14,6 +14,7 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
+from ops.config.time_zone import today
 from ops.services.bookings.correction_effects import require_previewed_outcome
 from ops.services.bookings.corrections import (
     ConcurrentChange,
@@ -23,9 +24,10 @@ from ops.services.bookings.corrections import (
 )
 from ops.services.errors import Forbidden, InvalidInput
 from ops.services.outside_accounts import outside_account_notes
-from ops.services.plans import Note
 from ops.services.terms.term_dates import find_term_calendar
 from ops.text.corrections import section_state_in_words
+from ops.text.instructors import clashes_in_words
+from ops.text.translations import Translations
 from ops.web.actions.commands import CHANGED, refusal_if_too_large
 from ops.web.actions.dry_runs import dry_run_in_child
 from ops.web.actions.uploads import Uploads
@@ -36,6 +38,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.correction_preview import RejectedRequest
+from projections.rooms.queries.clashes import clashes_of_effects
 from projections.rooms.queries.placements import PlacedSection
 
 PATH: Final = "/aulas/corregir"
@@ -96,6 +99,12 @@ class PendingCorrection:
     result_seq: int | None = None
     ignored_today: bool = False
 
+    @property
+    def shares_reason(self) -> bool:
+        """Whether lecturers may read the reason (`visibility.has_reason_for_lecturer`)."""
+        changes_closures = self.command.closes or self.command.reopens or self.command.closures
+        return not changes_closures and sum(not effect.is_empty for effect in self.sections) <= 1
+
 
 class CorrectionPreviews:
     """Preview corrections, and store them and their conflicts under keys that appear in URLs."""
@@ -105,9 +114,12 @@ class CorrectionPreviews:
         self.pending_corrections: Uploads[PendingCorrection] = Uploads()
         self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
 
-    def account_notes(self, command: CorrectPlacements) -> tuple[Note, ...]:
-        accounts = {account for amendment in command.amendments for account in amendment.accounts or ()}
-        return outside_account_notes(self._config, sorted(accounts))
+    def warnings(self, pending: PendingCorrection, translate: Translations) -> list[str]:
+        """Return the warnings of mistyped accounts and of instructors' clashes."""
+        accounts = {account for amendment in pending.command.amendments for account in amendment.accounts or ()}
+        notes = outside_account_notes(self._config, sorted(accounts))
+        clashes = clashes_of_effects(self._history, pending.command.term, pending.sections, today())
+        return [*(note.text(translate) for note in notes), *clashes_in_words(clashes, translate)]
 
     async def preview(
         self, origin: CorrectionOrigin, command: CorrectPlacements, replan: Planner | None

@@ -93,6 +93,14 @@ def replace_instructors(old: Requirements, stated: Mapping[str, Times], scope: T
     return times
 
 
+def with_successors(old: Requirements, former: str, successors: tuple[str, ...]) -> Requirements:
+    """Return requirements in which `successors` also teach the meetings of `former`, and all others keep theirs."""
+    times = instructor_times(old)
+    vacated = times.pop(former)
+    times |= {account: times.get(account, NEVER) | vacated for account in successors}
+    return with_instructors(old, times, (*old.accounts, *successors))
+
+
 def amend_instructors(
     old: Requirements,
     accounts: tuple[str, ...],

@@ -141,8 +141,10 @@ class Booking:
     @property
     def replaced_bookings(self) -> list[Booking]:
         """The earlier requests of its row that its origin names."""
-        history, origin = self.history, self.origin if "replaces" in dict(self.requirements.origin) else None
-        seqs = [seq for seq in (origin.replaces if origin else ()) if 0 < seq < self.number and history.kinds[seq - 1]]
+        if "replaces" not in dict(self.requirements.origin) or (origin := self.origin) is None:  # parsing is slow
+            return []
+        history = self.history
+        seqs = [seq for seq in origin.replaces if 0 < seq < self.number and history.kinds[seq - 1]]
         return [Booking(history, history.subjects[seq - 1], self.seq) for seq in seqs]
 
     # -- state

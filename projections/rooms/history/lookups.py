@@ -91,9 +91,13 @@ class HistoryLookups(RoomOccupants):
         """Return the accounts that the bookings of open terms name."""
         return set().union(*self._rows_by_account.values())
 
-    def has_instructors(self, term: str) -> bool:
-        """Return whether any booking of an open term names an account."""
-        return bool(self._rows_by_account.get(term))
+    def has_owner(self, seq: int) -> bool:
+        """Return whether an event is about one booking, which a requester asked for."""
+        return bool(self.kinds[seq - 1]) and self.subjects[seq - 1] in self.rule_records.owners
+
+    def is_in_term_with_instructors(self, seq: int) -> bool:
+        """Return whether the event of a request belongs to an open term in which any booking names an account."""
+        return bool(self._rows_by_account.get(self.term_of(self.subjects[seq - 1])))
 
     def bookings_of_instructor(self, account: str) -> list[Booking]:
         """Return the bookings of open terms that name an account, in all states, oldest first."""

@@ -30,6 +30,7 @@ from projections.rooms.planning.preview_results import PreviewMove as PreviewMov
 from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
 from projections.rooms.planning.preview_results import since_in_effect
 from projections.rooms.planning.preview_rows import RowPreparer
+from projections.rooms.planning.row_clashes import add_clashes
 from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.state.outcomes import CONFIRMED
@@ -146,6 +147,7 @@ class ImportPreview:
                 rows[index] = stored_row
         self._add_room_details(rows, open_term, *room_counts)
         add_held_rooms(dry_run, open_term, rows)
+        add_clashes(dry_run, open_term, preview, rows, outcomes, context.history)
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from projections.rooms.commands import ACCEPTED, Amendment, Change, CorrectPlacements, Result
 from projections.rooms.decisions.blocking_requests import HeldRoom
+from projections.rooms.domain.clashes import Clash
 from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
@@ -47,6 +48,7 @@ class UnpairedBooking(NamedTuple):
         ("small_room_seats", "is_over_capacity"),
         ("held_room",),
         ("is_room_a_lab",),
+        ("clashes",),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -75,6 +77,7 @@ class PreviewRow(NamedTuple):
     is_over_capacity: Whether it keeps that room anyway.
     held_room: A room that it would get but for a pending request, if it gets none, or not the one that it names.
     is_room_a_lab: Whether the room that it names is unsuitable only because it is a lab.
+    clashes: The other classes that its instructors would newly have at the same time.
     """
 
     wish: ImportedRequest
@@ -107,6 +110,7 @@ class PreviewRow(NamedTuple):
     is_over_capacity: bool = False
     held_room: HeldRoom | None = None
     is_room_a_lab: bool = False
+    clashes: Sequence[Clash] = ()
 
     @property
     def request(self) -> ImportedRequest:

@@ -45,53 +45,37 @@ def may_concern_instructors(history: RequestHistory, step: BookingStep) -> bool:
     return (is_shown_to_instructors(history, step) or _is_handover(history, step)) and not _was_made_with(before, step)
 
 
-def class_changes(history: RequestHistory, steps: Sequence[BookingStep], last_seq: int) -> Iterator[ClassChange]:
-    """Compare the classes of steps that `may_concern_instructors` with their state after event `last_seq`."""
-    classes, now = _Classes(history, last_seq), history.moment(last_seq)
-    for bookings, causes in classes.group(steps):
-        # The first booking of a class is no news, so later changes are compared with it.
-        start, seqs = causes[0].seq - 1, {step.seq for step in causes}
-        before = {
-            each.row: each.at(start if each.answered_seq in seqs else max(start, each.answered_seq))
-            for each in bookings
-        }
-        old_rows, new_rows = _rows_in_force(list(before.values())), _rows_in_force(bookings)
-        changes = defaultdict[str, list[BookingStep]](list)
-        for after in bookings:
-            old = before[after.row]
-            for account in {*old.requirements.instructors, *after.requirements.instructors} - {after.owner}:
-                changes[account].append(BookingStep(_view(old, account, old_rows), _view(after, account, new_rows)))
-        for account, own_changes in changes.items():
-            if others := [step for step in causes if owner_of(step.person or "") != account]:
-                comparison = _Comparison(history, account, others, now)
-                yield from comparison.run(own_changes, old_rows - new_rows, new_rows - old_rows)
+class ChangedClasses:
+    """Collect the steps that `may_concern_instructors`, and compare their classes with the state after `last_seq`.
 
-
-class _Classes:
-    """Group the bookings that an origin links, or that share a section with a denied or released one."""
+    A class has the bookings that an origin links, and those of a section with a denied or released booking.
+    """
 
     def __init__(self, history: RequestHistory, last_seq: int) -> None:
         self._history, self._last_seq = history, last_seq
-        self._rows: dict[int, set[int]] = {}
+        self._steps: list[BookingStep] = []
+        self._rows: dict[int, set[int]] = {}  # the bookings of a class share one set
         self._ended: dict[str, dict[Hashable, list[Booking]]] = {}
 
-    def group(self, steps: Sequence[BookingStep]) -> Iterator[tuple[list[Booking], list[BookingStep]]]:
-        """Yield the bookings of each class in order, and those of its steps that can be news."""
-        history, news = self._history, []
-        for step in steps:
-            related = [] if step.kind == "Corrected" and step.after.confirmed_seq else self._related(step.after)
-            if step.kind not in NEW_BOOKING_EVENTS or any(_is_succeeded_in(each, step) for each in related):
-                self._join([step.after, *related])
-                news.append(step)
+    def add(self, step: BookingStep) -> None:
+        event_type = self._history.event_type(step.seq)
+        related = [] if event_type == "Corrected" and step.after.confirmed_seq else self._related(step.after)
+        if event_type not in NEW_BOOKING_EVENTS or any(_is_succeeded_in(each, step) for each in related):
+            self._join([step.after, *related])
+            self._steps.append(step)
+
+    def compare(self) -> Iterator[ClassChange]:
+        history, now = self._history, self._history.moment(self._last_seq)
         denials = [booking for booking in map(history.booking, self._rows) if booking.state == DENIED]
         for booking in namesakes(history, denials):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
         causes = defaultdict[int, list[BookingStep]](list)
-        for step in news:
+        for step in self._steps:
             causes[id(self._rows[step.after.row])].append(step)
         for own in causes.values():
-            yield [history.booking(row, self._last_seq) for row in sorted(self._rows[own[0].after.row])], own
+            bookings = [history.booking(row, self._last_seq) for row in sorted(self._rows[own[0].after.row])]
+            yield from _compare_class(history, bookings, own, now)
 
     def _related(self, booking: Booking) -> list[Booking]:
         history, term = self._history, booking.term.name
@@ -111,6 +95,26 @@ class _Classes:
             if rows is not largest:
                 largest |= rows
                 self._rows |= dict.fromkeys(rows, largest)
+
+
+def _compare_class(
+    history: RequestHistory, bookings: list[Booking], causes: list[BookingStep], now: Moment
+) -> Iterator[ClassChange]:
+    # The first booking of a class is no news, so later changes are compared with it.
+    start, seqs = causes[0].seq - 1, {step.seq for step in causes}
+    before = {
+        each.row: each.at(start if each.answered_seq in seqs else max(start, each.answered_seq)) for each in bookings
+    }
+    old_rows, new_rows = _rows_in_force(list(before.values())), _rows_in_force(bookings)
+    changes = defaultdict[str, list[BookingStep]](list)
+    for after in bookings:
+        old = before[after.row]
+        for account in {*old.requirements.instructors, *after.requirements.instructors} - {after.owner}:
+            changes[account].append(BookingStep(_view(old, account, old_rows), _view(after, account, new_rows)))
+    for account, own_changes in changes.items():
+        if others := [step for step in causes if owner_of(step.person or "") != account]:
+            comparison = _Comparison(history, account, others, now)
+            yield from comparison.run(own_changes, old_rows - new_rows, new_rows - old_rows)
 
 
 class _Comparison(NamedTuple):

@@ -234,7 +234,7 @@ class _ImportReader:
         return without_changes_during(booking.to_state(), earlier, self._period_since(booking, own_seqs[0])) != earlier
 
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:
-        history, ended_seq = self._history, booking.ended_seq
+        ended_seq = booking.ended_seq
         if booking.state == DENIED and not booking.dismissed_seq:
             yield _build_change(UndoAction.DISMISS, booking)
             if hand_booking := self._hand_bookings.get(booking.number):

@@ -21,8 +21,8 @@ from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CLOSED, CONFIRMED, DENIED, HELD, RequestHistory
 from projections.rooms.queries.class_changes import (
     NEW_BOOKING_EVENTS,
+    ChangedClasses,
     ClassChange,
-    class_changes,
     may_concern_instructors,
 )
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
@@ -31,7 +31,7 @@ from projections.rooms.queries.personal_bookings import is_shown_to_instructors,
 FACULTY_PREFIX: Final = "faculty:"
 OWNER_PREFIX: Final = "owner:"
 _INSTRUCTORS: Final = "instructors"
-"""Stands for the recipients that only `class_changes` can determine."""
+"""Stands for the recipients that only `ChangedClasses` can determine."""
 
 REQUESTED: Final = "requested"
 APPROVED: Final = "approved"
@@ -64,11 +64,11 @@ class Notice(NamedTuple):
 def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict[str, list[Notice]]:
     """Return the notices about the events `first_seq` to `last_seq`, by recipient in sorted order."""
     causes_by_booking = defaultdict[tuple[str, int], list[BookingStep]](list)
-    class_steps = []
+    classes = ChangedClasses(history, last_seq)
     for seq in range(first_seq, last_seq + 1):
         for recipient, step in addressed_steps(history, seq):
             if recipient == _INSTRUCTORS:
-                class_steps.append(step)
+                classes.add(step)
             else:
                 causes_by_booking[recipient, step.after.row].append(step)
 
@@ -76,19 +76,17 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
     for (recipient, _), causes in causes_by_booking.items():
         if notice := _build_notice(causes, last_seq, now):
             notices[recipient].append(notice)
-    for change in class_changes(history, class_steps, last_seq):
+    for change in classes.compare():
         if notice := _build_instructor_notice(history, change, now):
             notices[f"{OWNER_PREFIX}{change.account}"].append(notice)
     return {name: sorted(notices[name], key=lambda notice: notice.change.after.row) for name in sorted(notices)}
 
 
 def may_affect_notices(history: RequestHistory, seq: int) -> bool:
-    """Return whether an event can cause, alter or cancel a notice. Programs' requests, most of a log, cannot."""
+    """Return whether an event can cause, alter or cancel a notice. Most programs' requests cannot."""
     if (event_type := history.event_type(seq)) in _CHANGE_EVENTS:
         return True
-    if (booking := history.booking_of_event(seq)) is None:
-        return False
-    return bool(booking.owner) or (event_type in NEW_BOOKING_EVENTS and history.has_instructors(booking.term.name))
+    return history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq))
 
 
 def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:

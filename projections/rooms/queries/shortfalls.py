@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import date
 from enum import StrEnum
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.meeting_times import Hours, without_weeks
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -17,6 +19,7 @@ from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 from projections.rooms.policies.other_times import TeachingHours
 from projections.rooms.policies.planned import planned_room
+from projections.rooms.queries.clashes import classes_of
 from projections.rooms.queries.explanations import (
     NOT_ENOUGH,
     BlockingRequest,
@@ -255,8 +258,19 @@ class _Remedies:
         )
 
     def _first_free_room(self, requirements: Requirements) -> str | None:
-        free_mask = self._occupancy.free_rooms(self._faculty_id, self._times_at(requirements.hours))
-        return next(iter(self._choose_rooms(requirements, free_mask)), None)
+        times = self._times_at(requirements.hours)
+        rooms = self._choose_rooms(requirements, self._occupancy.free_rooms(self._faculty_id, times))
+        return rooms[0] if rooms and not self._instructors_times.overlaps(Times.of(times)) else None
+
+    @cached_property
+    def _instructors_times(self) -> Times:
+        """The meetings of the other classes of the request's instructors."""
+        return union(
+            other.times_of(account, self._parameters.term, self._calendar)
+            for account in self._requirements.accounts
+            for other in classes_of(self._history, account)
+            if other.key != self._booking.key
+        )
 
     def _room_names(self, selection: RoomSelection | None) -> Sequence[str]:
         return [self._catalog.ids[position] for rooms in selection or () for position in rooms]

@@ -39,7 +39,11 @@ def amend_request(
     days = parse_day_options(options)
     limits = ScopeOptions(days.first, days.last, days.on, days.whole_term, options["during"])
     change = BookingChange(
-        fields=parse_field_options(options), days=days, during=limits.parse()[1], restore=options["restores"]
+        fields=parse_field_options(options),
+        days=days,
+        during=limits.parse()[1],
+        restore=options["restores"],
+        instead_of=options["instead_of"],
     )
     attempt = sender.attempt(options["reason"], options["transaction_id"], options["read_seq"])
     print_notes(outside_account_notes(cluster.load_configuration(), change.fields.accounts or ()))
@@ -50,6 +54,7 @@ def amend_request(
         "change",
         [booking.transaction_id],
         *field_retry_options(command, change.fields),
+        change.instead_of and pasteable_option("--instead-of", change.instead_of),
         "--restore" if change.restore else "",
         *limits.retry_options(),
         "" if attempt.reason is None else pasteable_option("--reason", attempt.reason),

@@ -22,6 +22,7 @@ from ops.text.output_formats import JSON, TABLE
 @click.option("--until", "last", type=DATE, metavar="DATE", help="The last day of the change (default: the term's).")
 @click.option("--on", type=DATE, metavar="DATE", help="Change only this date.")
 @click.option("--during", metavar="HOURS", help="With --on or --account: only the meetings at these hours.")
+@click.option("--instead-of", default="", metavar="ACCOUNT", help="With --account: replace only this instructor.")
 @click.option("--restore", "restores", is_flag=True, help="With --on: restore a cancelled meeting.")
 @click.option("--whole-term", is_flag=True, help="In a running term, include the days that are over.")
 @click.option("--reason", type=NAME, help="The reason, which is recorded in the log.")

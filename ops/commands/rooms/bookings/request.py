@@ -42,6 +42,7 @@ from ops.commands.terminal.streams import report_outcome_if_stdout_fails
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
+from ops.config.time_zone import today
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings.book import NewBooking, plan_booking
 from ops.services.bookings.fields import BookingFields
@@ -51,6 +52,7 @@ from ops.services.logged_settings import current_configuration
 from ops.services.plans import Actor
 from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
+from ops.text.translations import get_translations
 from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements, dated_span_text
@@ -201,7 +203,19 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
             echo("\n".join((*_result_lines(response, elapsed_ms, retry_command, advice, dates), *denial)))
     if response.status == ACCEPTED and (note := ignored_requirements_warning(request, response)):
         echo(note, err=True)
+    if response.status == ACCEPTED and (request.fit or ANY).accounts:
+        _print_clashes(cluster, faculty_id, response)
     raise click.exceptions.Exit(exit_code)
+
+
+def _print_clashes(cluster: ClusterOptions, faculty_id: int, response: Res) -> None:
+    from ops.text.instructors import clashes_in_words
+    from projections.rooms.queries.clashes import clashes_of_booking  # slow to import
+
+    if history := local_log(cluster).after(response.receipt):
+        for booking in history.bookings_with_id(response.transaction_id, faculty_id)[-1:]:
+            for text in clashes_in_words(clashes_of_booking(history, booking, today()), get_translations("en")):
+                echo(printable_text(f"note: {text}"), err=True)
 
 
 def _require_faculty(sender: Sender, faculty_id: int) -> None:

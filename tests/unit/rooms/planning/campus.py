@@ -18,8 +18,8 @@ ROOMS = (
 )
 
 
-def campus(local_time=None) -> Driver:
+def campus(local_time=None, rooms=ROOMS) -> Driver:
     driver = Driver(RoomsMachine(default_catalog(), local_time=local_time))
     driver.begin_epoch()
-    driver.do(OpenTerm("open", TERM, ROOMS, "operator:ana"))
+    driver.do(OpenTerm("open", TERM, rooms, "operator:ana"))
     return driver

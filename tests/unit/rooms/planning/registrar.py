@@ -28,7 +28,7 @@ from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportOptions, ImportPreview
 from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.placements import PlacementQuery
-from tests.unit.rooms.planning.campus import TERM, campus
+from tests.unit.rooms.planning.campus import ROOMS, TERM, campus
 
 HEADER = "Course,Section,Students,Hours,Needs\n"
 FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", get_translations("en")
@@ -40,9 +40,9 @@ class Registrar:
     `report` has the results of the latest preview, and `now` is the time that events record.
     """
 
-    def __init__(self, *, has_dates=False, is_activated=False):
+    def __init__(self, *, has_dates=False, is_activated=False, rooms=ROOMS):
         self.now, self._history = datetime(2026, 8, 1), RequestHistory()  # noqa: DTZ001 - local time
-        self.driver, self.programs, self.import_id = campus(lambda _: self.now), {}, ""
+        self.driver, self.programs, self.import_id = campus(lambda _: self.now, rooms), {}, ""
         if is_activated:
             self.driver.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
         if has_dates:
@@ -82,12 +82,12 @@ class Registrar:
         """Send the steps of an import preview, checking that no section that had a room is ever left without one."""
         preview = self.preview(rows, header, **options)
         self.import_id = f"import after {self.seq}"
-        with self._attributed(Attribution(import_id=self.import_id)):
+        with self.attributed(Attribution(import_id=self.import_id)):
             self._send_steps(preview, releases)
         return preview
 
     @contextmanager
-    def _attributed(self, attribution):
+    def attributed(self, attribution):
         def decide_attributed(command, **options):
             return decide(command._replace(attribution=attribution), **options)
 
@@ -101,7 +101,7 @@ class Registrar:
         for batch in self.driver.batches:
             state.apply(batch)
         plan = plan_undo(state, import_changes(self.history, self.import_id, now), dict.fromkeys(FACULTIES, OPERATOR))
-        with self._attributed(Attribution(undone_import_id=self.import_id)):
+        with self.attributed(Attribution(undone_import_id=self.import_id)):
             for step in plan.steps:
                 assert step.refused_changes(self.driver.do(step.command)) == []
         return plan.skipped_changes
@@ -146,6 +146,11 @@ class Registrar:
         request = row.request
         return self._reserve(request.transaction_id, request, requirements_to_send(request.fit, since), row.planned)
 
+    def submit(self, request, faculty_id=1):
+        """Send a `ProgramRequest`, and return the result."""
+        row = 0, "", faculty_id, request.program, request.classrooms, request.labs
+        return self._reserve(request.transaction_id, row, request.fit, request.planned)
+
     def _reserve(self, transaction_id, request, requirements, planned=None):
         number = self.programs.setdefault(request[3], len(self.programs) + 1)
         answer = self.driver.reserve(
@@ -156,7 +161,7 @@ class Registrar:
             program=request[3],
             program_id=number,
             faculty_id=request[2],
-            faculty=FACULTIES[request[2]],
+            faculty=FACULTIES.get(request[2], f"Faculty {request[2]}"),
         )
         return self.driver.accept(transaction_id, request[2]) if isinstance(answer, Proposal) else answer
 

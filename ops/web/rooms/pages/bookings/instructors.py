@@ -33,12 +33,13 @@ from ops.web.views.selected_meeting import LATER, SCOPE_FIELD, require_booking_f
 from ops.web.views.time_input import parse_hours_input
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.instructor_accounts import InvalidAccounts, parse_accounts
+from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.limits import ACCOUNTS_MAX
 from projections.rooms.domain.requested_dates import span_on_date
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
 
-_FIELDS = ACCOUNTS, FIRST, LAST, HOURS = "cuentas", "desde", "hasta", "horas"
+_FIELDS = ACCOUNTS, FORMER, NAME, FIRST, LAST, HOURS = "cuentas", "sustituye", "docente", "desde", "hasta", "horas"
 _VALUE_CHARS_MAX: Final = 10_000
 
 
@@ -50,6 +51,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
         translate, url = translations_for(request), request_url(booking.number)
         form = await read_form(request) if request.method == "POST" else _values_for_meeting(request, follower, booking)
         values = {name: clean_text(str(form.get(name, ""))[:_VALUE_CHARS_MAX]) for name in _FIELDS}
+        displayed_name = dict(booking.requirements.details).get("instructor", "")
 
         def render_form(errors: Mapping[str, str], problem: str = "") -> Response:
             return render_template(
@@ -59,6 +61,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
                 booking=booking,
                 instructors=list(instructors_in_words(booking.requirements, booking.calendar, translate)),
                 values=values,
+                displayed_name=displayed_name,
                 errors=errors,
                 problem=problem,
             )
@@ -77,6 +80,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
         except InvalidInput as error:
             return render_form({}, input_error_in_words(error, translate))
         origin = CorrectionOrigin(AMEND, booking.full_name, f"{url}/docentes", url, url)
+        if displayed_name and not (values[NAME] or values[LAST]):
+            origin = origin._replace(notes=(translate("instructors.name_stays", name=displayed_name),))
         result = await previews.preview(origin, command, plan)
         return render_form({}, refusal_in_words(result, translate)) if isinstance(result, Res) else result
 
@@ -99,9 +104,11 @@ def _values_for_meeting(request: Request, follower: LogFollower, booking: Bookin
     if selected is None or selected.meeting is None or booking.calendar is None:
         return {}
     day = selected.meeting.day
+    accounts = instructors_of(booking.requirements, selected.meeting, booking.calendar)
+    values = {FIRST: str(day), FORMER: accounts[0] if len(accounts) == 1 else ""}
     if request.query_params.get(SCOPE_FIELD) == LATER:
-        return {FIRST: str(day)}
-    values = {FIRST: str(day), LAST: str(day)}
+        return values
+    values[LAST] = str(day)
     if sum(meeting.day == day for meeting in selected.editor.meetings) > 1:
         values[HOURS] = hours_in_words(span_on_date(*selected.meeting, booking.calendar)[:2], translations_for(request))
     return values
@@ -117,4 +124,10 @@ def _parse_change(values: Mapping[str, str], calendar: TermCalendar | None, tran
     times = parse_hours_input(values[HOURS], translate)
     if times.problem:
         raise InvalidField(HOURS, times.problem)
-    return BookingChange(fields=fields, days=DayRange(first, last), during=times.hours)
+    return BookingChange(
+        fields=fields,
+        days=DayRange(first, last),
+        during=times.hours,
+        instead_of=values[FORMER],
+        instructor_name=values[NAME] or None,
+    )

@@ -14,7 +14,7 @@ from nodes.rooms import principals
 from ops.config.time_zone import today
 from ops.services.bookings.denials import first_day_for_remedies
 from ops.text.actors import actor_in_words
-from ops.text.instructors import instructors_in_words
+from ops.text.instructors import clashes_in_words, instructors_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
 from ops.text.requests import result_reason_in_words
@@ -45,6 +45,7 @@ from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
+from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, room_ids_of, schedule_of
 from projections.rooms.queries.shortfalls import other_times_for, shortfall_of
@@ -88,6 +89,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         )
         number, requirements = booking.number, booking.requirements
         context = booking_page_context(request, follower, booking)
+        context["problems"] += clashes_in_words(clashes_of_booking(history, booking, today()), translate)
         named_meeting = context["selected"] if request.url.path == MEETING_PATH else None
         schedule, upcoming_schedule = schedule_of(history, number), schedule_of(history, number, today=today())
         entries, is_changeable = (

@@ -128,6 +128,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             title=append_date_limits(
                 title, DatedTimes(correction_times(command._replace(since=""), calendar), (), calendar), translate
             ),
+            warnings=previews.warnings(pending_correction, translate),
             scope_note=_scope_note(command, translate),
             closures=list(closures_in_words(command, calendar, translate)),
             unplaced=[row for row in rows if row.unplaced_dates],
@@ -259,7 +260,7 @@ def _render_meeting_preview(
     return render_template(
         request,
         "rooms/meeting_preview.html",
-        warnings=[note.text(translations_for(request)) for note in previews.account_notes(pending_correction.command)],
+        warnings=previews.warnings(pending_correction, translate),
         pending=pending_correction,
         kind=origin.kind,
         title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),

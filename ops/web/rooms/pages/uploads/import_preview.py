@@ -129,6 +129,7 @@ class ImportView:
             "halted": self._why_halted(),
             "differing": list(self._describe_mismatches()),
             "row_notes": list(self._row_notes()),
+            "instructor_clashes": self._report.clashes,
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
             "unclear_causes": list(grouped_diagnostics_in_words(parsed_file.row_errors, describe, translate)),
@@ -251,7 +252,10 @@ class ImportView:
         return ", ".join(preferred_rooms) if set(preferred_rooms).isdisjoint(result.rooms) else ""
 
     def _row_notes(self) -> Iterator[str]:
+        clashes = set(self._report.clashes)
         for note, rows in self._report.notes_for_kinds(RowKind.NEW, RowKind.UNCHANGED, RowKind.UNPLACED).items():
+            if note in clashes:  # they have their own list
+                continue
             names = ", ".join(row.name for row in rows[:SHOWN_LINES])
             yield f"{names}{f'… ({len(rows)})' if rows[SHOWN_LINES:] else ''}: {note}"
 
