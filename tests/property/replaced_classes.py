@@ -233,6 +233,7 @@ class SeveralClasses:
             for booking in personal_bookings(history, account):
                 shown = {entry.reason for entry in timeline_entries(history, booking, Reader(account), TEXTS)}
                 assert shown & self.readers.keys() == readable & {step.reason for step in booking.timeline()}
+                assert set(map(Reader(account).reason_of, booking.timeline())) & self.readers.keys() <= readable
 
     def timetable(self, account):
         return [(day, hour, room) for (_, day), (hour, room, own) in self.meetings.items() if own == account]

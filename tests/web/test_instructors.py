@@ -136,7 +136,7 @@ def test_pages_and_commands_name_the_other_class_of_a_clash(site, check_look):
     [viola] = site.rows("request", "Viola", 1, 0, "--when", "Fr 14-17", "--term", TERM, "--faculty", 1, *accounts)
     change = "change", viola["transaction_id"], "--on", "2026-08-28", "--instead-of", "Una@example.edu"
     notes = run(*change, "--dry-run")
-    assert notes[0] == "note: Clash: pia@example.edu has both Viola and Piano (August 28, 15:00–16:00)"
+    assert notes[0] == "note: Clash: pia@example.edu has both Viola and Piano on August 28, 15:00–16:00"
 
     lecturer = ProxyClient(site, "una@example.edu")
     lecturer.click(lecturer.find("#next"))

@@ -52,7 +52,7 @@ class BookingChange:
         self.days.require_order()
         if self.instead_of and self.fields.values.keys() - {"assignments", "details"} != {"accounts"}:
             raise InvalidInput("instead_of", "invalid_input.instead_of")
-        if self.instructor_name is not None and self.days.end is not None:
+        if self.instructor_name is not None and (self.days.end is not None or self.during):
             raise InvalidInput("instructor_name", "invalid_input.name_of_substitute")
         if self.restore and (self.fields.values or not self.is_for_one_day):
             raise InvalidInput("restore", "invalid_input.restore")

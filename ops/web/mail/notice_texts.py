@@ -82,6 +82,8 @@ def _describe_handover(notice: Notice, now: Moment, translate: Translations) -> 
     lines = [after.full_name]
     if notice.lost:
         when = booked_times_in_words(after.dated_times(notice.lost), translate)
+        if before.hours != after.hours and not without_ended_meetings(after.to_state(), now).meetings:
+            when, _ = _times_and_rooms(before, now, translate)  # the instructor never had the new times
         lines.append(translate("mail.what.no_longer_teaches", when=when, term=after.term.name))
     if notice.gained:
         when = booked_times_in_words(after.dated_times(notice.gained), translate)

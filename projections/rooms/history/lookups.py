@@ -96,8 +96,9 @@ class HistoryLookups(RoomOccupants):
         return bool(self.kinds[seq - 1]) and self.subjects[seq - 1] in self.rule_records.owners
 
     def is_in_term_with_instructors(self, seq: int) -> bool:
-        """Return whether the event of a request belongs to an open term in which any booking names an account."""
-        return bool(self._rows_by_account.get(self.term_of(self.subjects[seq - 1])))
+        """Return whether the event of a request belongs to a term with accounts. A closed term may have had some."""
+        term = self.term_of(self.subjects[seq - 1])
+        return term in self._rows_by_account or self.terms[term].closed_seq is not None
 
     def bookings_of_instructor(self, account: str) -> list[Booking]:
         """Return the bookings of open terms that name an account, in all states, oldest first."""

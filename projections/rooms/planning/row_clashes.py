@@ -37,10 +37,13 @@ def add_clashes(
             is_booked = outcome.ending == CONFIRMED and not outcome.released_seq
             if is_booked or outcome.seq in (history.open_denials or ()):
                 classes[outcome.seq] = build(each, key, outcome)
+    denials = {classes[seq].name: classes[seq] for seq in history.open_denials or () if seq in classes}
     changes, replaced = [], {(each.faculty_id, each.transaction_id) for each in preview.withdrawn_bookings}
-    for (faculty_id, transaction_id), (_, outcome) in sent.items():
+    for (faculty_id, transaction_id), (index, outcome) in sent.items():
         origin = Origin.from_stored(outcome.fit.origin)
         former = [classes[seq] for seq in (outcome.seq, *(origin.replaces if origin else ())) if seq in classes]
+        if outcome.fit.also:  # a cross-listed class takes the place of its denied sections
+            former += [denials[name] for name in rows[index].wish.names if name in denials]
         changes.append((build(term, (faculty_id, request_id_of(transaction_id)), outcome), former))
         replaced.update(old.key for old in former)
     by_account = defaultdict[str, list[TaughtClass]](list)

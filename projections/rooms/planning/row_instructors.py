@@ -55,8 +55,10 @@ class RowInstructors:
             return row
         old_times = instructor_times(carry_instructors(booking, self.resolve(row), self._calendar))
         kept = {account: old_times.pop(account, NEVER) for account in substitutes}
-        taught_alone = union(kept.values()) - union(old_times.values())
-        times = {account: own_times - taught_alone for account, own_times in instructor_times(row).items()}
+        substituted, times = union(kept.values()), instructor_times(row)
+        # Only those who teach beside a substitute keep such a date, and pass it on to their successors.
+        vacated = union(own_times for account, own_times in old_times.items() if account not in times)
+        times = {account: times[account] - (substituted - old_times.get(account, vacated)) for account in times}
         times |= {account: own_times | times.get(account, NEVER) for account, own_times in kept.items()}
         return with_instructors(row, times, times)
 

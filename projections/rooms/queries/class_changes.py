@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import product
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.instructors import carry_instructors, handed_over_meetings, taught_meetings
@@ -55,38 +56,39 @@ class ChangedClasses:
         self._history, self._last_seq = history, last_seq
         self._steps: list[BookingStep] = []
         self._rows: dict[int, set[int]] = {}  # the bookings of a class share one set
-        self._ended: dict[str, dict[Hashable, list[Booking]]] = {}
+        self._first_ended: dict[str, dict[Hashable, Booking]] = {}  # by term and section
 
     def add(self, step: BookingStep) -> None:
-        event_type = self._history.event_type(step.seq)
-        related = [] if event_type == "Corrected" and step.after.confirmed_seq else self._related(step.after)
-        if event_type not in NEW_BOOKING_EVENTS or any(_is_succeeded_in(each, step) for each in related):
-            self._join([step.after, *related])
+        booking, event_type = step.after, self._history.event_type(step.seq)
+        related = [] if event_type == "Corrected" and booking.confirmed_seq else self._related(booking)
+        earlier = (each for each in related if each.row < booking.row and not _was_made_with(each, step))
+        if event_type not in NEW_BOOKING_EVENTS or any(earlier):
+            self._join([booking, *related])
             self._steps.append(step)
 
     def compare(self) -> Iterator[ClassChange]:
         history, now = self._history, self._history.moment(self._last_seq)
-        denials = [booking for booking in map(history.booking, self._rows) if booking.state == DENIED]
+        denials = [each for bookings, _ in self._classes() for each in bookings if each.state == DENIED]
         for booking in namesakes(history, denials):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
-        causes = defaultdict[int, list[BookingStep]](list)
+        for bookings, steps in self._classes():
+            yield from _compare_class(history, bookings, steps, now)
+
+    def _classes(self) -> Iterator[tuple[list[Booking], list[BookingStep]]]:
+        steps = defaultdict[int, list[BookingStep]](list)
         for step in self._steps:
-            causes[id(self._rows[step.after.row])].append(step)
-        for own in causes.values():
-            bookings = [history.booking(row, self._last_seq) for row in sorted(self._rows[own[0].after.row])]
-            yield from _compare_class(history, bookings, own, now)
+            steps[id(self._rows[step.after.row])].append(step)
+        for own in steps.values():
+            yield [self._history.booking(row, self._last_seq) for row in sorted(self._rows[own[0].after.row])], own
 
     def _related(self, booking: Booking) -> list[Booking]:
-        history, term = self._history, booking.term.name
-        if term not in self._ended:
-            self._ended[term] = {}
-            for each in history.bookings(term, (DENIED, RELEASED)):
+        if (ended := self._first_ended.get(term := booking.term.name)) is None:
+            ended = self._first_ended[term] = {}
+            for each in self._history.bookings(term, (DENIED, RELEASED)):
                 if each.ended_seq <= self._last_seq and each.requirements.instructors:
-                    for key in section_keys(each):
-                        self._ended[term].setdefault(key, []).append(each)
-        keys = section_keys(booking) if self._ended[term] else ()
-        return [*booking.replaced_bookings, *(each for key in keys for each in self._ended[term].get(key, ()))]
+                    self._join([each, *(ended.setdefault(key, each) for key in section_keys(each))])
+        return [*booking.replaced_bookings, *(ended[key] for key in section_keys(booking) if key in ended)]
 
     def _join(self, bookings: Sequence[Booking]) -> None:
         groups = [self._rows.setdefault(booking.row, {booking.row}) for booking in bookings]
@@ -98,46 +100,60 @@ class ChangedClasses:
 
 
 def _compare_class(
-    history: RequestHistory, bookings: list[Booking], causes: list[BookingStep], now: Moment
+    history: RequestHistory, bookings: list[Booking], steps: list[BookingStep], now: Moment
 ) -> Iterator[ClassChange]:
-    # The first booking of a class is no news, so later changes are compared with it.
-    start, seqs = causes[0].seq - 1, {step.seq for step in causes}
-    before = {
-        each.row: each.at(start if each.answered_seq in seqs else max(start, each.answered_seq)) for each in bookings
-    }
-    old_rows, new_rows = _rows_in_force(list(before.values())), _rows_in_force(bookings)
+    start, successions = steps[0].seq - 1, _successions(bookings)
+    # A new booking is news if it replaces or brings back a class, unless a list only names its first accounts.
+    known = {new.row for old, new in successions if old.requirements.instructors or not _import_of(new)}
+    withdrawn_seq = min(filter(None, (_withdrawal_seq(history, each) for each in bookings)), default=steps[-1].seq)
+    causes = [
+        step
+        for step in steps
+        if step.kind not in NEW_BOOKING_EVENTS or step.after.row in known or step.seq > withdrawn_seq
+    ]
+    seqs = {step.seq for step in causes}
+    # Any other new booking is compared with its first state.
+    before = [each.at(start if each.answered_seq in seqs else max(start, each.answered_seq)) for each in bookings]
+    old_rows, new_rows = _rows_in_force(before), _rows_in_force(bookings)
+    replaced_rows = {new.row for old, new in successions if new.is_undone and old.row in new_rows}
+    replaced_rows |= {old.row for old, new in successions if not new.is_undone}
     changes = defaultdict[str, list[BookingStep]](list)
-    for after in bookings:
-        old = before[after.row]
-        for account in {*old.requirements.instructors, *after.requirements.instructors} - {after.owner}:
-            changes[account].append(BookingStep(_view(old, account, old_rows), _view(after, account, new_rows)))
+    for old, new in zip(before, bookings, strict=True):
+        for account in {*old.requirements.instructors, *new.requirements.instructors} - {new.owner}:
+            changes[account].append(BookingStep(_view(old, account, old_rows), _view(new, account, new_rows)))
     for account, own_changes in changes.items():
         if others := [step for step in causes if owner_of(step.person or "") != account]:
-            comparison = _Comparison(history, account, others, now)
+            comparison = _Comparison(history, account, others, now, replaced_rows)
             yield from comparison.run(own_changes, old_rows - new_rows, new_rows - old_rows)
 
 
 class _Comparison(NamedTuple):
-    """Compare one instructor's coming meetings in one class."""
+    """Compare one instructor's coming meetings in one class. `replaced_rows` go on in other bookings."""
 
     history: RequestHistory
     account: str
     causes: list[BookingStep]
     now: Moment
+    replaced_rows: set[int]
 
     def run(self, changes: Sequence[BookingStep], ended_rows: set[int], new_rows: set[int]) -> Iterator[ClassChange]:
         account, causes = self.account, self.causes
         ended = [each for each in changes if each.after.row in ended_rows and self._meetings(each.before)]
         new = [each for each in changes if each.after.row in new_rows and self._meetings(each.after)]
+        for pair in product(ended, new):
+            if pair[0] in ended and pair[1] in new and self._cancel_out(pair):
+                ended.remove(pair[0])
+                new.remove(pair[1])
         if ended and new:
-            if self._timetable(each.before for each in ended + new) != self._timetable(b for _, b in ended + new):
-                for index in range(max(len(ended), len(new))):
-                    change = BookingStep(ended[: index + 1][-1].before, new[: index + 1][-1].after)
-                    yield self._with_handover(change, causes, [change] if len(ended) == len(new) == 1 else [])
+            for index in () if self._cancel_out(ended + new) else range(max(len(ended), len(new))):
+                change = BookingStep(ended[min(index, len(ended) - 1)].before, new[min(index, len(new) - 1)].after)
+                yield self._with_handover(change, causes, [change] if len(ended) == len(new) == 1 else [])
         else:
-            for change in ended:  # if the class goes on, someone else teaches it
-                lost = self._meetings(change.before) - self._meetings(change.after) if new_rows else NEVER
-                yield ClassChange(account, change, causes, lost=lost)
+            for change in ended:
+                lost = self._meetings(change.before) - self._meetings(change.after)
+                yield ClassChange(
+                    account, change, causes, lost=lost if change.after.row in self.replaced_rows else NEVER
+                )
             for change in new:
                 is_reinstated = change.before.state == RELEASED and not ended_rows
                 yield ClassChange(account, change, causes, NEVER if is_reinstated else self._meetings(change.after))
@@ -158,6 +174,9 @@ class _Comparison(NamedTuple):
 
     def _meetings(self, booking: Booking) -> Times:
         return without_ended_meetings(booking.to_state(), self.now).meetings
+
+    def _cancel_out(self, changes: Sequence[BookingStep]) -> bool:
+        return self._timetable(each.before for each in changes) == self._timetable(each.after for each in changes)
 
     def _timetable(self, bookings: Iterable[Booking]) -> dict[int | None, Times]:
         """Return the coming times in each room, and all of them under None."""
@@ -181,15 +200,23 @@ def _view(booking: Booking, account: str, rows_in_force: set[int]) -> PersonalBo
     return PersonalBooking(booking, account, NEVER if booking.row in rows_in_force or booking.confirmed_seq else ALWAYS)
 
 
-def _is_succeeded_in(earlier: Booking, step: BookingStep) -> bool:
-    """Return whether a step's new booking continues a class, unlike its first import or its first accounts."""
-    if earlier.row >= step.after.row or _was_made_with(earlier, step):
-        return False
-    return bool(earlier.at(step.seq).requirements.instructors or not step.import_id)
+def _successions(bookings: Sequence[Booking]) -> list[tuple[Booking, Booking]]:
+    successors = DenialTrace(bookings if len(bookings) > 1 else ()).successors
+    return [(old, new) for old in bookings for new in successors[old.answered_seq]]
+
+
+def _withdrawal_seq(history: RequestHistory, booking: Booking) -> int:
+    """Return the event that took a class out of its instructors' calendars, or 0."""
+    seq = booking.ended_seq if booking.state == RELEASED else booking.dismissed_seq
+    return seq if booking.requirements.instructors and history.is_published(booking.term.name, seq) else 0
+
+
+def _import_of(booking: Booking) -> str | None:
+    return booking.step_at(booking.number).import_id
 
 
 def _was_made_with(booking: Booking, step: BookingStep) -> bool:
-    return step.import_id is not None and step.import_id == booking.step_at(booking.number).import_id
+    return step.import_id is not None and step.import_id == _import_of(booking)
 
 
 def _is_handover(history: RequestHistory, step: BookingStep) -> bool:

@@ -27,12 +27,13 @@ class DenialTrace:
     """The denials among some requests, which must be in order. See `pending_decisions.open_denials` for the rule.
 
     - `replacements`: by the number of a replaced denial, the latest request that took its place
+    - `successors`: by the event that denied or confirmed a request, all that took its place, even if since undone
     - `open_rows`: the denials that were neither replaced nor dismissed
     """
 
     def __init__(self, requests: Iterable[Booking]) -> None:
         self.replacements: dict[int, Booking] = {}
-        self._successors = defaultdict[int, list[Booking]](list)  # including those that were undone
+        self.successors = defaultdict[int, list[Booking]](list)
         self._denials: list[Booking] = []
         self._unreplaced = defaultdict[tuple[object, ...], list[Booking]](list)
         for booking in requests:
@@ -63,7 +64,7 @@ class DenialTrace:
             numbers.update(denial.number for denial in replaced)
             denials[key] = [denial for denial in denials[key] if is_undone or denial not in replaced]
         for number in numbers:
-            self._successors[number].append(booking)
+            self.successors[number].append(booking)
         if not is_undone:
             self.replacements |= dict.fromkeys(numbers, booking)
             if booking.state == DENIED:
@@ -78,7 +79,7 @@ class DenialTrace:
                 meetings[denial.row] = NEVER if denial.row in self.open_rows else ALWAYS
                 continue
             period = _times_from(denial, denial.dismissed_seq, calendar) if denial.dismissed_seq else NEVER
-            for successor in self._successors[denial.number]:
+            for successor in self.successors[denial.number]:
                 period |= _period_in_force(successor, calendar) | periods.get(successor.row, NEVER)
             periods[denial.row], meetings[denial.row] = period, meetings_ending_in(denial.requirements, period)
         return meetings
@@ -116,10 +117,18 @@ def _replaced_denials(denials: Sequence[Booking], request: Booking) -> Sequence[
     An import can request each meeting of a section separately, and those requests do not replace each other. If it
     recorded an origin, that names the requests at other times that it replaces.
     """
+    denials = [denial for denial in denials if not _are_parallel_rows(denial, request)]
     overlapping_denials = [denial for denial in denials if Times.of(denial.hours).overlaps(Times.of(request.hours))]
     if overlapping_denials or request.requirements.origin:
         return overlapping_denials
     return [denial for denial in denials if not _were_imported_together(denial, request)][-1:]
+
+
+def _are_parallel_rows(first: Booking, second: Booking) -> bool:
+    """Return whether two rows only share their names, as in a list without sections. Their instructors differ."""
+    old, new = first.requirements, second.requirements
+    have_other_accounts = old.accounts and new.accounts and set(old.accounts).isdisjoint(new.accounts)
+    return bool(old.origin and new.origin and have_other_accounts) and old.also == new.also
 
 
 def _were_imported_together(earlier: Booking, later: Booking) -> bool:
