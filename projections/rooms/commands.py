@@ -87,7 +87,9 @@ class DetailedReason(str):
 
 
 @added_fields(
-    "planned", "accept", later=[("planned_only",), ("attribution", "default_term", "by_name"), ("over_capacity",)]
+    "planned",
+    "accept",
+    later=[("planned_only",), ("attribution", "default_term", "by_name"), ("over_capacity",), ("also_planned",)],
 )
 class Reserve(NamedTuple):
     """Ask the server to propose rooms and hold them until the faculty answers.
@@ -102,6 +104,7 @@ class Reserve(NamedTuple):
     - `default_term`: the sender named no term, so the current term replaces `term` if one was chosen
     - `by_name`: the primary finds the id of `program`, and ignores `program_id`
     - `over_capacity`: with `planned_only`, take that room even if it has too few seats. Only operators may send it
+    - `also_planned`: the ids of the rooms after `planned` in a request for several, classrooms before labs
     """
 
     transaction_id: str
@@ -123,6 +126,7 @@ class Reserve(NamedTuple):
     default_term: bool = False
     by_name: bool = False
     over_capacity: bool = False
+    also_planned: tuple[str, ...] = ()
 
     def is_same_request(self, other: "Reserve | None") -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""

@@ -57,7 +57,7 @@ FORBIDDEN: Final = "FORBIDDEN"
 """The code of INVALID for a request that the client's key is not authorized to make."""
 
 
-@added_fields("planned", later=[("planned_only",), ("attribution",), ("over_capacity",)])
+@added_fields("planned", later=[("planned_only",), ("attribution",), ("over_capacity",), ("also_planned",)])
 class ProgramRequest(NamedTuple):
     """A program's request to its faculty.
 
@@ -79,6 +79,7 @@ class ProgramRequest(NamedTuple):
     planned_only: bool = False
     attribution: Attribution | None = None
     over_capacity: bool = False
+    also_planned: tuple[str, ...] = ()
 
 
 class Receipt(NamedTuple):

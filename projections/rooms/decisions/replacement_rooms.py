@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import cache
+from math import ceil
 from typing import Final
 
 from projections.rooms import commands
@@ -156,6 +157,17 @@ def replacement_requirements(catalog: Catalog, step: Step) -> Requirements:
     requirements, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
     if requirements.earlier_seats:
         requirements = requirements._replace(seats=step.section.seats_during(step.move.times))
+    if requirements.headcount:  # a smaller room would leave some of the people without a seat
+        seats = _unseated_per_missing_room(catalog, step) if room is None else catalog.rooms[room].seats
+        return requirements._replace(seats=max(seats, requirements.seats))
     if requirements.seats or requirements.needs or requirements.wishes or room is None:
         return requirements
     return requirements._replace(seats=catalog.rooms[room].seats)
+
+
+def _unseated_per_missing_room(catalog: Catalog, step: Step) -> int:
+    """Return the capacity that replaces a room which was lost earlier, and whose size is therefore unknown."""
+    section = step.section
+    kept = [catalog.rooms[room].seats for room, times, _ in section.placements if not step.move.times - times]
+    missing_count = section.stored.asked_classrooms + section.stored.asked_labs - len(kept)
+    return ceil((section.fit.headcount - sum(kept)) / max(missing_count, 1))

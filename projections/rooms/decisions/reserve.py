@@ -53,7 +53,7 @@ from projections.rooms.event_encoding import event_of
 from projections.rooms.events import faculty_actor
 from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
-from projections.rooms.policies.planned import planned_room
+from projections.rooms.policies.planned import planned_room, planned_rooms
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -176,6 +176,11 @@ def _decide_new_request(
         if command.planned is None or not command.planned_only:
             reason = "over capacity (sobrecupo) needs exactly one room; send prevista and solo_prevista"
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
+    if command.also_planned and not (
+        command.planned and len(command.also_planned) + 1 == command.classrooms + command.labs
+    ):
+        reason = "wrong number of planned rooms; name the first in prevista, and all others in otras_previstas"
+        return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     sender_day = ""
     if command.fit is not None:
         if command.fit.accounts and state.directory.format_level < POSITIONS_LEVEL:
@@ -374,7 +379,8 @@ def _propose_or_deny(
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
     # The sender wants this room or none, so a taken room is an error rather than a denial to be logged.
     if command.planned_only and command.planned is not None and selection is None:
-        reason = truncate_reason(f"room {command.planned} is not free or does not suit the request")
+        room_ids = " or ".join((command.planned, *command.also_planned))
+        reason = truncate_reason(f"room {room_ids} is not free or does not suit the request")
         return ReadResult(invalid_result(command.transaction_id, commands.NOT_FREE, reason))
     reply: Proposal | Result
     if selection is None:
@@ -426,7 +432,8 @@ def _select_rooms(
     )
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
-        selection = planned_room(catalog, free_mask, classrooms, labs, requirements or ANY, room)
+        rooms = room, *command.also_planned
+        selection = planned_rooms(catalog, free_mask, classrooms, labs, requirements or ANY, rooms)
         if selection is None and command.over_capacity and requirements is not None:
             selection = planned_room(catalog, free_mask, classrooms, labs, requirements._replace(seats=0), room)
             policy_number = events.OVER_CAPACITY

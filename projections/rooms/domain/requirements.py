@@ -200,6 +200,12 @@ class Requirements(NamedTuple):
         return dict(self.details).get("title", "")
 
     @property
+    def headcount(self) -> int:
+        """The number of people who are spread over the booking's rooms, or 0. `seats` would count for each room."""
+        text = dict(self.details).get("headcount", "")
+        return int(text) if text.isdecimal() and len(text) < 9 else 0
+
+    @property
     def further_names(self) -> tuple[str, ...]:
         """The names that also find the booking: a new displayed name, and those of cross-listed sections."""
         return (self.name, *self.also) if self.name else self.also

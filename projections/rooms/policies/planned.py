@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 
 from projections.rooms.domain.catalog import LAB, Catalog
@@ -27,6 +27,22 @@ def planned_room(
     if catalog.rooms[position].kind == LAB:
         return RoomSelection((), (position,), ()) if labs else None
     return RoomSelection((), (), (position,)) if labs else RoomSelection((position,), (), ())
+
+
+def planned_rooms(
+    catalog: Catalog, free: int, classrooms: int, labs: int, fit: Requirements, rooms: Sequence[str]
+) -> RoomSelection | None:
+    """Select all of `rooms`, or return None. The first `classrooms` of them serve as classrooms, the rest as labs."""
+    if len(rooms) != classrooms + labs:
+        return None
+    selection = RoomSelection((), (), ())
+    for index, room in enumerate(rooms):
+        as_lab = index >= classrooms
+        if (added := planned_room(catalog, free, int(not as_lab), int(as_lab), fit, room)) is None:
+            return None
+        free &= ~catalog.bits[_positions_by_id(catalog)[room]]  # a joined room excludes its parts, and vice versa
+        selection = RoomSelection(*(tuple(sorted(old + new)) for old, new in zip(selection, added, strict=True)))
+    return selection
 
 
 @lru_cache(maxsize=16)
