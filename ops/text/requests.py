@@ -57,7 +57,7 @@ def result_reason_in_words(
     if reason.mobile:
         sentences.append(translate("reason.mobile", count=reason.mobile))
     if reason.is_planned:
-        sentences.append(translate("reason.planned"))
+        sentences.append(translate("reason.planned", count=reason.classrooms + reason.labs + reason.mobile))
     elif reason.building is not None:
         count = reason.classrooms + reason.labs + reason.mobile
         sentences.append(translate(f"reason.together{fitting}", building=reason.building, count=count))

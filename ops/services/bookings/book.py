@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 class NewBooking:
     """A request for rooms. Repeating its `id` repeats its result. Raises InvalidInput.
 
-    `term` is None for the current term. `room` asks for exactly that room, whatever its kind. `is_event` means that
-    `program` only repeats the detail `title`.
+    `term` is None for the current term. `rooms` asks for exactly those rooms, whatever their kind; if there are
+    several, `fields.seats` is their total. `is_event` means that `program` only repeats the detail `title`.
     """
 
     id: str
@@ -43,7 +43,7 @@ class NewBooking:
     classrooms: int = 1
     labs: int = 0
     partial: bool = False
-    room: Room | None = None
+    rooms: Sequence[Room] = ()
     is_event: bool = False
     fields: BookingFields = field(default_factory=BookingFields)
     days: DayRange = field(default_factory=DayRange)
@@ -75,13 +75,18 @@ def build_request(
     request = ProgramRequest(
         booking.program, booking.classrooms, booking.labs, booking.term, booking.id, partial=booking.partial
     )
-    if booking.room is not None:
-        labs = int(booking.room.kind == LAB)
-        request = request._replace(classrooms=1 - labs, labs=labs, planned=booking.room.id, planned_only=True)
+    if booking.rooms:
+        ids = tuple(room.id for room in sorted(booking.rooms, key=lambda room: room.kind == LAB))
+        labs = sum(room.kind == LAB for room in booking.rooms)
+        request = request._replace(classrooms=len(ids) - labs, labs=labs)
+        request = request._replace(planned=ids[0], also_planned=ids[1:], planned_only=True)
     if not booking.fields.values and booking.days == DayRange():
         return request, ()
     read_calendar = cache(lambda: _find_calendar(read_history(), config, booking.term or config.current_term))
     requirements, notes = _build_requirements(booking.fields, booking.days, read_calendar)
+    if request.also_planned and requirements.seats:
+        details = dict(requirements.details, headcount=str(requirements.seats))
+        requirements = requirements._replace(seats=0, details=tuple(sorted(details.items())))
     return request._replace(fit=requirements), (*notes, *outside_account_notes(config, requirements.accounts))
 
 

@@ -31,9 +31,9 @@ def plan_hold(
     role = _role_for(actor, faculty_id)
     request, notes = build_request(read_history, config, booking)
     if actor.owner:
-        assert booking.room is not None and booking.term is not None, "a requester chooses a room of a term"
+        assert len(booking.rooms) == 1 and booking.term is not None, "a requester chooses a room of a term"
         reserve = build_room_request(
-            config, faculty_id, booking.term, booking.room, program, request.fit or ANY, booking.id
+            config, faculty_id, booking.term, booking.rooms[0], program, request.fit or ANY, booking.id
         )
         return CommandPlan(reserve, role, notes)
     # The primary finds a program by its name, but only after the activation, and only by the registered name.

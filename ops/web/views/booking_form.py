@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
+from itertools import combinations
 from typing import Final
 
 from es.name_validation import clean_text, find_name_error
@@ -37,11 +38,12 @@ from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.history.booking import Booking
+from projections.rooms.policies.fewest_rooms import fewest_rooms, total_seats
 from projections.rooms.queries.availability import Availability
 
 FIELDS: Final = (
     "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
-    "nota", "periodo", "id",
+    "aulas", "nota", "periodo", "id",
 )  # fmt: skip
 
 WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
@@ -60,6 +62,8 @@ class BookingForm:
       `reglas` if the booking breaks a rule of the term
     - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
     - `excluded_rooms`: the suitable free rooms that a rule of the term removes from `free_rooms`
+    - `rooms`: the chosen rooms, from `aulas` (ids separated by tabs) or else `aula`. `room` is set only by `aula`
+    - `combinable_rooms`, `checked_rooms`: the checkboxes with which staff spread the people over several rooms
     """
 
     def __init__(
@@ -75,7 +79,13 @@ class BookingForm:
         self._availability, self.calendar = availability, availability.calendar
         self.limits = limits
         self.errors: dict[str, str] = {}
-        self.room = self._chosen_room()
+        is_spread = bool(values["aulas"]) and not limits.is_for_requester
+        names = values["aulas"].split("\t") if is_spread else [values["aula"]]
+        self.rooms = list(dict.fromkeys(filter(None, map(self._find_room, names))))
+        self.room = self.rooms[0] if self.rooms and not is_spread else None
+        self.combinable_rooms: Sequence[Room] = ()
+        self.checked_rooms: Sequence[Room] = ()
+        self.lacks_seats_in_total = False
         self.meetings: Sequence[Occurrence] = ()
         self.free_rooms: Sequence[Room] = ()
         self.excluded_rooms: Sequence[Room] = ()
@@ -101,12 +111,30 @@ class BookingForm:
         self.excluded_rooms = [room for room in candidates if room not in allowed]
         if violation := limits.find_violation(self._requirements, self.calendar, self.room):
             self.errors["reglas"] = violation_in_words(*violation, translate)
-        elif self.room is not None and self.room not in self.free_rooms:
-            problems = room_problems(availability, self.room, times, self._requirements, faculty_id, translate)
-            self.errors["aula"] = " ".join(problems)
+            return
+        if problems := " ".join(self._room_problems(times)):
+            self.errors["aula"] = problems
+        if is_spread or not (self.free_rooms or limits.is_for_requester):
+            free = self._rooms_free_during(times, of_any_size=True)
+            checked = self.rooms if is_spread else fewest_rooms(availability.catalog, free, self._requirements.seats)
+            self.lacks_seats_in_total = not checked and total_seats(free) > 0
+            if checked:
+                self.checked_rooms = [room for room in checked if room in free]
+                self.combinable_rooms = sorted(free, key=lambda room: (room not in checked, -room.seats))
+
+    def _room_problems(self, times: Times) -> Iterator[str]:
+        translate, people = self._translate, self._requirements.seats
+        requirements = self._requirements if self.room else self._requirements._replace(seats=0)
+        for room in self.rooms:
+            yield from room_problems(self._availability, room, times, requirements, self._faculty_id, translate)
+        for room, other in combinations(self.rooms, 2):
+            if {room.id, *room.parts} & {other.id, *other.parts}:
+                yield translate("book.problems.same_space", room=room.id, other=other.id)
+        if self.rooms and not self.room and total_seats(self.rooms) < people:
+            yield translate("book.problems.too_few_seats", count=people - total_seats(self.rooms))
 
     def to_booking(self, term: str) -> NewBooking:
-        """Return the booking of the chosen room. The form must have no errors."""
+        """Return the booking of the chosen rooms. The form must have no errors."""
         values, title = self._form_values, clean_text(self._form_values["titulo"])
         details = {"title": title, "contact": values["contacto"]}
         if self.limits.is_for_requester:
@@ -116,7 +144,7 @@ class BookingForm:
             faculty=self._faculty_id,
             program=title,
             term=term,
-            room=self.room,
+            rooms=self.rooms,
             is_event=True,
             fields=replace(self._fields, details=tuple(details.items())),
             days=self._days,
@@ -195,15 +223,18 @@ class BookingForm:
     def why_no_room_suits(self) -> str:
         return why_no_room_suits(self._availability.catalog, self._requirements, self._faculty_id, self._translate)
 
-    def _rooms_free_during(self, times: Times) -> list[Room]:
+    def _rooms_free_during(self, times: Times, *, of_any_size: bool = False) -> list[Room]:
         catalog = self._availability.catalog
         free = self._availability.free_during(times) & catalog.rooms_open_to(self._faculty_id)
-        return suitable_rooms(catalog, free, self._requirements)
+        return suitable_rooms(
+            catalog, free, self._requirements._replace(seats=0) if of_any_size else self._requirements
+        )
 
-    def _chosen_room(self) -> Room | None:
-        name, rooms = self._form_values["aula"], self._availability.catalog.current_rooms
+    def _find_room(self, name: str) -> Room | None:
+        rooms = self._availability.catalog.current_rooms
         matches = [room for room in rooms if room.id == name]
-        matches = matches or [room for room in rooms if normalize_name(room.id) == normalize_name(name)]
+        if not matches and name == self._form_values["aula"]:  # only this field may be typed into a link
+            matches = [room for room in rooms if normalize_name(room.id) == normalize_name(name)]
         if name and len(matches) == 1:
             return matches[0]
         self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)

@@ -123,7 +123,7 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         days=DayRange(body.first, body.until, body.on, body.whole_term),
     )
     if body.room is not None or actor.owner:
-        booking.room = _require_single_room(api, term, body)
+        booking.rooms = [_require_single_room(api, term, body)]
     if body.hold or actor.owner:
         return await _hold_rooms(call, booking)
     request, transaction_id = plan_booking(lambda: api.history, api.config, actor, booking).command, booking.id

@@ -4,14 +4,16 @@ import { fetched } from "/static/live.js";
 
 const DELAY_MS = 250;
 const PRIVATE = ["contacto", "nota"]; // never in a URL, which proxies log
-const WITHOUT_EFFECT = ["titulo", "aula", ...PRIVATE];
+const WITHOUT_EFFECT = ["titulo", "aula", "aulas", ...PRIVATE];
 
 const form = document.getElementById("booking");
 const { desde: start, hasta: end } = form.elements;
 let previousStart = start.valueAsNumber;
 let timer = 0;
+let hasChosenRooms = new URLSearchParams(location.search).has("aulas"); // as opposed to the proposed ones
 
-const fields = () => [...new FormData(form)].filter(([name, value]) => value && !PRIVATE.includes(name));
+const isInAddress = (name) => !PRIVATE.includes(name) && (name !== "aulas" || hasChosenRooms);
+const fields = () => [...new FormData(form)].filter(([name, value]) => value && isInAddress(name));
 const address = () => `/pedir/aula?${new URLSearchParams(fields())}`;
 
 /** Update the heading, the errors and, unless the user is choosing among them, the rooms. */
@@ -49,6 +51,11 @@ function showErrors(fresh) {
   }
 }
 
+function showTotal() {
+  const seats = [...form.querySelectorAll("[name=aulas]:checked")].map((box) => Number(box.dataset.seats));
+  form.querySelector("#total b").textContent = seats.reduce((sum, count) => sum + count, 0);
+}
+
 /** Move the end along with the start, so that the duration stays. */
 function keepDuration() {
   const shift = start.valueAsNumber - previousStart;
@@ -59,7 +66,16 @@ function keepDuration() {
 document.getElementById("refresh").hidden = true;
 form.addEventListener("input", ({ target }) => {
   if (target === start) keepDuration();
-  if (target.name === "aula") {
+  if (target.name === "personas") {
+    hasChosenRooms = false;
+    // Enter may be pressed before the next proposal arrives.
+    for (const box of form.querySelectorAll("[name=aulas]")) box.disabled = true;
+  }
+  if (target.name === "aulas") {
+    hasChosenRooms = true;
+    showTotal();
+  }
+  if (target.name === "aula" || target.name === "aulas") {
     form.querySelector("#rooms .note")?.remove();
     form.querySelector("#rooms .unavailable")?.remove();
     refresh({ keepsRooms: true });

@@ -1,4 +1,4 @@
-"""/pedir/aula: the short form that books one chosen room for a date, or with which a requester asks for it."""
+"""/pedir/aula: the short form that books chosen rooms for a date, or with which a requester asks for one."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 from uuid import uuid4
 
+from starlette.datastructures import FormData, QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -42,6 +43,7 @@ from projections.rooms.queries.overview import nearest_day
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
+_ROOM_LIST_CHARS_MAX: Final = 10_000
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
 _SHOWN_WITH_ROOMS: Final = {"aula", "reglas"}
@@ -121,7 +123,7 @@ def build_routes(
 
     async def show_form(request: Request) -> Response:
         params, translate = request.query_params, translations_for(request)
-        values = _read_form_values({**read_draft(request), **params})
+        values = _read_form_values(params, read_draft(request))
         # This is a lecturer's only link to the timetable, so it must lead there while no term accepts requests.
         if is_requester(request) and not params and not any(takes_requests(request, term) for term in history.terms):
             return RedirectResponse("/aulas", 303)
@@ -150,7 +152,7 @@ def build_routes(
         errors = {
             name: message
             for name, message in booking.errors.items()
-            if "revisar" in params or name not in _CHOSEN_LAST or values[name]
+            if "revisar" in params or name not in _CHOSEN_LAST or values[name] or (name == "aula" and values["aulas"])
         }
         refusals, until = translate.table("ask.refused"), booking.free_until()
         return render_template(
@@ -169,18 +171,19 @@ def build_routes(
             features=sorted(
                 {label for room in availability.catalog.current_rooms for label in (room.building, *room.labels)}
             ),
-            day_url=day_url(term, parse_date_or_none(values["fecha"])),
             refusal=refusals.get(params["rechazo"], refusals["other"]) if "rechazo" in params else None,
             sent=earlier_submission(request, values["id"]),
         )
 
     async def submit_booking(request: Request) -> Response:
         form = await read_form(request)
-        values = _read_form_values(form)
+        values = _read_form_values(form, {})
+        if "ver_dia" in form:
+            return RedirectResponse(day_url(select_term(request, values), parse_date_or_none(values["fecha"])), 303)
         if suggested := str(form.get("sugerida", "")):
             values["desde"], _, values["hasta"] = suggested.partition("-")
         if suggested or "actualizar" in form:
-            return redirect_to_form(request, BOOKING_PATH, values)
+            return redirect_to_form(request, BOOKING_PATH, values | {"aulas": ""})  # for a new proposal
         person, translate = signed_in_user(request), translations_for(request)
         if values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
@@ -189,7 +192,7 @@ def build_routes(
             return redirect_to_form(request, BOOKING_PATH, values)
         booking = BookingForm(values, faculty_id, map_builder.availability(term), limits_for(request, term), translate)
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
-        is_retry = booking.room is not None and earlier_submission(request, values["id"]) is not None
+        is_retry = bool(booking.rooms) and earlier_submission(request, values["id"]) is not None
         if booking.errors.keys() - (_SHOWN_WITH_ROOMS if is_retry else set()):
             # On a phone, the rooms and their problem are below the other fields.
             fragment = "#rooms" if booking.errors.keys() <= _SHOWN_WITH_ROOMS else ""
@@ -205,7 +208,7 @@ def build_routes(
         if isinstance(response, Res) and response.status != ACCEPTED:
             refusal = {"rechazo": response.code or "other", "detalle": translate_refusal(response.reason, translate)}
             if response.code == NOT_FREE:
-                refusal = {"rechazo": "JUST_TAKEN"}
+                refusal = {"rechazo": "NOT_ALL_FREE" if len(booking.rooms) > 1 else "JUST_TAKEN"}
             return redirect_to_form(request, BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
         number = await wait_for_request_number(follower, faculty_id, values["id"], held=isinstance(response, Proposal))
         if number is None:
@@ -219,7 +222,7 @@ def build_routes(
         return redirect
 
     async def show_waiting_page(request: Request) -> Response:
-        values = _read_form_values({**read_draft(request), **request.query_params})
+        values = _read_form_values(request.query_params, read_draft(request))
         return render_template(request, "rooms/waiting.html", values=values, action=BOOKING_PATH)
 
     return [
@@ -229,8 +232,9 @@ def build_routes(
     ]
 
 
-def _read_form_values(fields: Mapping[str, object]) -> dict[str, str]:
-    return {name: str(fields.get(name, "")).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
+def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) -> dict[str, str]:
+    values = {name: str(fields.get(name, draft.get(name, ""))).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
+    return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_ROOM_LIST_CHARS_MAX]}
 
 
 def _selected_faculty(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> int:

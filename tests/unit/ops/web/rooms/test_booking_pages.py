@@ -18,7 +18,7 @@ from ops.web.views.booking_limits import BookingLimits
 from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
-from projections.rooms.domain.term_rules import FACULTY_ROLE
+from projections.rooms.domain.term_rules import EVERYONE, FACULTY_ROLE, REQUESTER_ROLE, TermRules
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
 from tests.unit.ops.rooms.test_meeting_changes import select
@@ -256,3 +256,14 @@ def test_term_without_dates_links_to_the_filled_in_general_form(campus, site):
     url = unescape(re.search(r'href="([^"]+)">Request a room for every week', html)[1])
     assert "necesita=J1" in url
     assert "Every week: Tue 14:00–15:00" in site.text(f"{url.replace('+', ' ')}&id=1")
+
+
+@pytest.mark.parametrize(("role", "rooms"), [(FACULTY_ROLE, ["A3", "A2"]), (REQUESTER_ROLE, [])])
+@pytest.mark.parametrize("chosen", ["", "A2\tA3"])
+def test_only_staff_can_combine_rooms(campus, role, rooms, chosen):
+    values = dict.fromkeys(FIELDS, "") | {"fecha": "2027-03-15", "desde": "09:00", "hasta": "10:00", "personas": "90"}
+    availability = Availability.of(RequestHistory.of(campus.batches), TERM)
+    limits = BookingLimits(TermRules(open_to=EVERYONE), role, now())
+    form = BookingForm(values | {"aulas": chosen}, 1, availability, limits, get_translations("en"))
+    assert "reglas" not in form.errors
+    assert [room.id for room in form.combinable_rooms] == rooms

@@ -1,0 +1,129 @@
+"""Book an exam that fits in no single room."""
+
+from __future__ import annotations
+
+import re
+from copy import copy
+
+import pytest
+from playwright.sync_api import expect
+
+from ops.web.actions.page_action import PageAction
+
+SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
+ROOMS = """room,building,seats
+Hall,A,300
+Annex,A,200
+East,B,160
+West,B,100
+East+West,B,260
+"""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def running_term(site, tmp_path_factory):
+    (rooms := tmp_path_factory.mktemp("exam") / "rooms.csv").write_text(ROOMS)
+    site.run("term", "open", site.cluster.config.term, "--rooms", rooms, "--yes")
+    site.run("term", "dates", site.cluster.config.term, "2026-08-24", "2026-11-13")
+
+
+def form_url(title, day):
+    return f"/pedir/aula?titulo={title}&fecha=2026-10-{day}&desde=14:00&personas=450"
+
+
+def rooms_of(site, title):
+    return [sorted(row["classrooms"]) for row in site.rows("allocations") if row["program"] == title]
+
+
+def test_proposal_is_changed_and_booked_by_keyboard(site, visit):
+    form = visit("/pedir/aula?titulo=Final&fecha=2026-10-19&desde=14:00")
+    form.locator("#personas").press_sequentially("450")
+    expect(form.locator("#total")).to_have_text("Total de puestos: 500 · 450 personas")
+    visit.check_look(form, "book-exam")
+    form.get_by_role("checkbox", name="Annex").press("Space")
+    form.get_by_role("checkbox", name=re.compile("^East ")).press("Space")
+    expect(form.locator("#total b")).to_have_text("460")
+    form.locator("#hasta").fill("17:00")
+    expect(form.locator(".when")).to_contain_text("17:00")
+    form.keyboard.press("Enter")
+    expect(form.locator("#meeting")).to_contain_text("Total de puestos: 460")
+    visit.check_look(form, "exam")
+    assert rooms_of(site, "Final") == [["East", "Hall"]]
+
+
+def test_series_is_booked_with_one_press_and_only_once(site, browse):
+    page = browse(form_url("Quiz", 20) + "&repetir=semanal")
+    same_form = copy(page)
+    page.submit()
+    assert "quedaron reservadas para 4 clases" in page.text(".done")
+    assert same_form.submit().url == page.url
+    assert rooms_of(site, "Quiz") == [["Annex", "Hall"]]
+
+    page.click("Cambiar la hora")
+    page.fill("#desde", "11:00")
+    page.submit()
+    page.submit()
+    assert "Total de puestos: 500" in browse(page.link("Ver la reserva")["href"]).text("#meeting")
+    page.click("Deshacer")
+    page.submit()
+    assert "Total de puestos: 500" in browse(same_form.url).text("#meeting")
+    site.run("audit", "check")
+
+
+@pytest.mark.parametrize(("day", "is_after_validation"), [(21, False), (22, True)])
+def test_nothing_is_booked_if_one_room_was_taken(site, browse, monkeypatch, day, is_after_validation):
+    page, book = browse(form_url("Late", day)), PageAction.book
+
+    async def book_after_rival(action, sender, faculty_id, request):
+        rival = request._replace(transaction_id="rival", classrooms=1, planned="Annex", also_planned=())
+        await book(action, sender, faculty_id, rival._replace(program="Rival", fit=request.fit._replace(details=())))
+        return await book(action, sender, faculty_id, request)
+
+    if is_after_validation:
+        monkeypatch.setattr(PageAction, "book", book_after_rival)
+    else:
+        site.run("request", "--faculty", 2, "Rival", 1, 0, "--when", f"Oct {day} 14-15", "--need", "Annex")
+    page.submit()
+    assert f"Annex no está libre a esta hora el {day} de octubre." in page.text("#rooms .note")
+    assert "no se reservó nada" in page.text("[role=alert]").lower()
+    assert page.is_checked("Hall") and rooms_of(site, "Late") == []
+
+
+@pytest.mark.parametrize(
+    ("rooms", "message"),
+    [("Hall West", "Faltan 50 puestos"), ("Hall East%2BWest East", "East+West y East comparten el mismo espacio")],
+)
+def test_unusable_selection_is_refused(site, browse, rooms, message):
+    page = browse(form_url("Wrong", 23) + "".join(f"&aulas={room}" for room in rooms.split()))
+    page.submit()
+    assert message in page.text("[role=alert]")
+    assert rooms_of(site, "Wrong") == []
+
+
+def test_any_room_can_be_moved_and_missing_seats_are_shown(browse):
+    page = browse(form_url("Moved", 26))
+    page.submit()
+    page.select("#aula", "Hall")
+    page.click("Mover a otra aula")
+    page.check("East+West")
+    page.submit()
+    page.submit()
+    page.click("Ver la reserva")
+    assert "Total de puestos: 460" in page.text("#meeting")
+    page.click(page.find("a[href$='/cambiar']"))
+    page.fill("Personas", "470")
+    page.submit()
+    page.submit()
+    page.click("Ver la reserva")
+    assert "10 personas no tienen puesto." in page.text("#meeting")
+
+
+def test_form_says_if_all_free_rooms_together_are_too_small(browse):
+    assert "Ni siquiera varias" in browse(form_url("Huge", 28) + "&personas=761").text("#rooms")
+
+
+def test_day_view_opens_on_the_date_that_was_just_typed(visit):
+    form = visit("/pedir/aula?fecha=2026-10-19")
+    form.locator("#fecha").fill("2026-11-05")
+    form.get_by_text("Todas las aulas ese día").click()
+    expect(form).to_have_url(re.compile(r"/aulas\?.*fecha=2026-11-05"))
