@@ -138,7 +138,8 @@ def test_term_with_meeting_times_does_not_lead_to_the_pages_for_whole_weeks(brow
     for path in ("/aulas?", week, f"{week}vista=tipica&", "/aulas/tabla?", "/reparto?", "/pedir/aula?", "/pedir?"):
         page = browse(f"{path}periodo={term}", language="en")
         assert page.response.status == 200
-        assert page.count("[href*='vista=mapa'], [href^='/pedir?'], [formaction='/pedir/antes']") == 0, path
+        links = page.count("[href*='vista=mapa'], [href^='/pedir?'], [formaction='/pedir/antes']")
+        assert links == int(path.startswith("/pedir/aula")), path  # the only way to ask for a number of rooms
     assert browse(f"/aulas?vista=mapa&periodo={term}").count("#plan") == 1
 
 
