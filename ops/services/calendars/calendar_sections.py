@@ -24,7 +24,7 @@ _NO_ROOM: Final = "Sin aula / No room"
 
 
 class ChangeStamp(NamedTuple):
-    """An event's position among those that affected a section, 0 for its confirmation, and its log time."""
+    """A section's revision number, which is 0 when it is confirmed, and the log time of that revision."""
 
     sequence: int
     changed_us: int
@@ -166,14 +166,21 @@ def _program_names(booking: Booking) -> set[str]:
 
 def _build_calendar_section(booking: Booking) -> CalendarSection:
     steps = [step for step in booking.timeline(with_term_changes=True) if step.seq >= booking.answered_seq]
-    versions, term_stamp = [], ChangeStamp(0, steps[0].ts_us)
+    zone_seqs = [seq for seq, _ in booking.history.directory.earlier_time_zones if seq > booking.number]
+    zone_changed_us = booking.history.ts_us(zone_seqs[-1]) if zone_seqs else 0
+
+    def build_stamp(sequence: int, changed_us: int) -> ChangeStamp:
+        # Calendars state times in UTC, so a new time zone revises the meetings of every version.
+        return ChangeStamp(sequence + len(zone_seqs), max(changed_us, zone_changed_us))
+
+    versions, term_stamp = [], build_stamp(0, steps[0].ts_us)
     for sequence, step in enumerate(steps):
         if step.kind in ("TermDated", "TermRelisted"):
-            term_stamp = ChangeStamp(sequence, step.ts_us)
+            term_stamp = build_stamp(sequence, step.ts_us)
         else:
-            versions.append(_build_section_version(step.after, ChangeStamp(sequence, step.ts_us)))
+            versions.append(_build_section_version(step.after, build_stamp(sequence, step.ts_us)))
     if (closed_seq := booking.term.closed_seq) is not None and (dropped_times := booking.at(closed_seq).dropped_times):
-        stamp = ChangeStamp(len(steps), booking.history.ts_us(closed_seq))
+        stamp = build_stamp(len(steps), booking.history.ts_us(closed_seq))
         versions.append(versions[-1]._replace(meetings=versions[-1].meetings - dropped_times, stamp=stamp))
     return CalendarSection(f"{booking.transaction_id}-{booking.number}", tuple(versions), term_stamp)
 

@@ -35,7 +35,7 @@ def render_calendar_file(
     selection = select_sections(history, term, **{_FILTERS[kind]: name})
     if not (selection.sections or selection.rooms):
         raise HTTPException(404, context.builder.translate("week.none_such", name=name))
-    stamp = ChangeStamp(0, int(context.builder.now.timestamp()) * 1_000_000)
+    stamp = ChangeStamp(len(history.directory.earlier_time_zones), int(context.builder.now.timestamp()) * 1_000_000)
     sections = tuple(_without_history(section, term, stamp) for section in selection.sections)
     content = render_feed_calendar([selection._replace(sections=sections)], f"{name} {term}")
     return attachment_response(f"{name} {term}.ics", content, MEDIA_TYPE)
