@@ -48,8 +48,6 @@ def test_event_is_booked_cancelled_and_restored(site, browse, visit):
 
     page = browse(form.url)
     page.click("Cancelar…")
-    assert page.is_checked("Cancelar esta clase")
-    page.submit()
     confirm(page, ["Ya no se reúne: 3 de noviembre, 11:00–12:00, en B01-C04."])
     visit.check_look(page, "meeting-cancelled")
     assert rooms_of(site, "Defensa <b>") == []

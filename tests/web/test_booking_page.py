@@ -125,7 +125,6 @@ def test_cancelled_and_moved_meetings_are_restored_one_by_one(book, term):
     page, room = book("Algebra"), f"{term}-1"
     first_meetings = meetings(page)
     page.click("Cancel…")
-    page.submit()
     apply(page)
     page.click("October 27")
     moved_url = page.url
@@ -150,7 +149,6 @@ def test_cancelled_and_moved_meetings_are_restored_one_by_one(book, term):
 def test_only_meeting_of_an_event_is_restored_in_another_room_if_its_own_is_taken(book, term):
     page = book("Talk", "Oct 20 10-12")
     page.click("Cancel…")
-    page.submit()
     apply(page)
     book("Rival", "Oct 20 10-12")
     page.click("Restore the meeting")
@@ -367,7 +365,6 @@ def test_pages_fit_a_phone_and_are_accessible(site, book, browse, term, check_lo
     denied = book("Biology", "Tue 10-12", "--seats", 90, code=1)
     course.click("Cancel…")
     check_look(browse(course.url, language="es"), "cancel")
-    course.submit()
     apply(course)
     for name, url in (
         ("booking-restore", course.url),
@@ -402,7 +399,6 @@ def test_outdated_preview_is_planned_again(site, browse, term):
 def test_preview_is_shown_again_if_the_term_got_longer(site, book, term):
     page = book("Algebra")
     page.click("Cancel…")
-    page.submit()
     site.run("term", "dates", term, "2026-08-24", "2026-11-20")
     page.submit()
     assert "confirm again" in page.text("[role=alert]")

@@ -14,8 +14,7 @@ def test_pages_and_servers_follow_the_clock(tmp_path):
         page = site.browse("/solicitudes")
         page.click("Coro")
         page.click("Cancelar…")
-        page.check("Cancelar la reserva")
-        page.submit()
+        page.click("Cancelar la reserva")
         assert "4 al 25 de agosto" in page.text("#effects")
 
         cluster.set_time("2026-08-24 09:00")

@@ -106,17 +106,14 @@ def test_double_booked_sections_are_combined_only_on_request(browse, term, check
     assert "Art (90) + Law (35)" in page.text("#cross-listed")
 
 
-def test_one_cancel_button_asks_for_the_scope(course):
+def test_cancellation_asks_for_its_scope_once(course):
     assert len(course.links("Cancel") + course.buttons("Cancel")) == 1
+    course.check("This and all later meetings")
     course.click("Cancel…")
-    form_url = course.url
-    assert course.texts("label:has(.problem)") == ["Cancel the booking Cannot be undone"]
-    course.check("Cancel this and all later meetings")
-    course.submit()
     assert course.text("h1") == "Cancel 4 meetings of Optics"
-    course.goto(form_url)
-    course.check("Cancel the booking")
-    course.submit()
+    assert course.count("[type=radio]") == 0
+    assert "Cannot be undone" in course.text("#release")
+    course.click("Cancel the booking")
     assert course.url.endswith("/liberar")
 
 

@@ -51,7 +51,7 @@ def site(tmp_path_factory):
             page.click(page.find("#meeting button", action))
             if page.count("[value=A-2]"):
                 page.check("[value=A-2]")
-            page.submit()
+                page.submit()
             page.submit()
         yield site
 
@@ -100,7 +100,6 @@ def test_cancelled_meetings_on_later_days_are_listed(site, browse):
     search(page, "concer")
     page.click(page.find("#classes a"))
     page.click(page.find("#meeting button", "Cancel"))
-    page.submit()
     page.submit()
     assert search(page, "concer") == ["Concert Saturday, October 17, 18:00–19:00 · Cancelled"]
 

@@ -1,4 +1,4 @@
-"""/reunion/mover, horario, alcance, cancelar and restaurar: the steps from a booking's page to a change's preview."""
+"""/reunion/mover, horario, cancelar and restaurar: the steps from a booking's page to a change's preview."""
 
 from __future__ import annotations
 
@@ -135,11 +135,6 @@ def build_routes(
         result = await previews.preview(origin, plan(), plan)
         return redirect_with_refusal(back_url, result, translate) if isinstance(result, Res) else result
 
-    async def ask_what_to_cancel(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
-        context = _template_context(request, selected, meetings)
-        del context["fields"][SCOPE_FIELD]  # this form asks for it
-        return render_template(request, "rooms/cancel_meeting.html", **context)
-
     async def preview_cancellation(
         request: Request, selected: SelectedMeeting, _meetings: SelectedMeetings
     ) -> Response:
@@ -214,7 +209,7 @@ def build_routes(
         return await redirect_to_preview(request, selected, RESCHEDULE_MEETING, reschedule, result_url)
 
     steps = (
-        build_step_route("alcance", ask_what_to_cancel),
+        build_step_route("alcance", preview_cancellation),  # kept for backward compatibility
         build_step_route("cancelar", preview_cancellation),
         build_step_route("mover", move_meeting),
         build_step_route("horario", reschedule_meeting),
