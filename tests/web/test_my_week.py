@@ -207,6 +207,19 @@ def test_the_feed_of_an_https_site_has_no_unencrypted_link(site, lecturer, visit
     visit.check_look(lecturer, "my-feed-https")
 
 
+def test_feed_address_is_copied_or_else_selected(site, course, visit):
+    page = visit.show(linked_requester(site, course.account))
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.get_by_role("button", name="Add to my calendar").click()
+    page.get_by_role("button", name="Copy the link").click()
+    expect(page.locator("#copy-status")).to_have_text("Copied.")
+    assert page.evaluate("navigator.clipboard.readText()") == page.input_value("#enlace")
+    page.evaluate("delete Navigator.prototype.clipboard")
+    page.get_by_role("button", name="Copy the link").click()
+    expect(page.locator("#copy-status")).to_contain_text("Could not copy")
+    expect(page.locator("#enlace")).to_be_focused()
+
+
 def test_the_feed_follows_changes_and_ends_only_when_it_is_replaced(site, course, lecturer):
     lecturer.click("Add to my calendar")
     url, application = lecturer.value("#enlace"), Client(site.url)
