@@ -12,6 +12,7 @@ from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorre
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.swaps import require_swap
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
@@ -42,6 +43,7 @@ class TermCorrection:
     """The corrections on `days`, at the weekly hours `during`. Raises InvalidInput.
 
     - `room_move` and `swap` apply to all sections in a room, and `changes` to one each
+    - `swap_key`: the `Swap` that replaces the destination of `room_move`
     - `move`: find rooms for the sections in `closes` that have no change
     - `returns`: move the sections that a closure displaced back to `reopens`
     - `restores`: the indexes of the amendments that restore the meeting of the day `on`, which must stand alone
@@ -52,6 +54,7 @@ class TermCorrection:
     days: DayRange = field(default_factory=DayRange)
     during: Hours = ()
     room_move: RoomMove | None = None
+    swap_key: str = ""
     swap: tuple[str, str] | None = None
     changes: tuple[PlacementChange, ...] = ()
     closes: tuple[str, ...] = ()
@@ -82,27 +85,30 @@ def plan_correction(
 ) -> CommandPlan[CorrectPlacements]:
     """Plan a correction. Raises InvalidInput or Forbidden.
 
-    A faculty may amend its own bookings, and move or swap rooms that only it uses. The rest needs an operator.
+    A faculty may amend, move and swap its own bookings. Closures and explicit `changes` need an operator.
     """
     if correction.closes or correction.reopens or correction.changes:
         actor.operator_role()
     elif not (correction.room_move or correction.swap):
         actor.role_for([amendment.faculty_id for amendment in correction.amendments])
     empty = attempt.empty_correction(correction.term, "", history.seq)
-    command, problem = attempt.build(empty, correction.days, lambda: _build_correction(history, empty, correction))
+    command, problem = attempt.build(empty, correction.days, lambda: _build_command(history, actor, empty, correction))
     role = actor.role_for([each.faculty_id for each in (*command.changes, *correction.amendments)])
     if problem is not None and correction.amendments:  # raise a problem that no earlier amendment can have caused
         plan_correction(history, Actor.with_key(role), replace(correction, amendments=()), Attempt())
     return CommandPlan(command._replace(actor=str(role)), role, problem=problem)
 
 
-def _build_correction(
-    history: RequestHistory, empty: CorrectPlacements, correction: TermCorrection
+def _build_command(
+    history: RequestHistory, actor: Actor, empty: CorrectPlacements, correction: TermCorrection
 ) -> CorrectPlacements:
     scope = CorrectionScope.of(correction.days, correction.during)
     builder = CorrectionBuilder(history, empty, scope, correction.seq)
     changes: list[Change | PlacementChange] = []
-    if correction.room_move:
+    if correction.room_move and correction.swap_key:
+        occupants = builder.occupants([correction.room_move.room], correction.room_move.meeting_at)
+        changes += require_swap(builder.swaps_for(actor, occupants), correction.swap_key).changes
+    elif correction.room_move:
         changes += builder.move(*correction.room_move).changes
     if correction.swap:
         changes += builder.swap(*correction.swap).changes

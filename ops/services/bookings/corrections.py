@@ -7,6 +7,8 @@ from datetime import date
 from typing import NamedTuple, TypeAlias
 
 from ops.services.bookings.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
+from ops.services.bookings.swaps import Swap, find_swaps
+from ops.services.plans import Actor
 from projections.rooms.commands import Change, CorrectPlacements, PlacementChange, Release
 from projections.rooms.decisions.read_position import bookings_named_by
 from projections.rooms.domain.meeting_times import Hours
@@ -74,6 +76,14 @@ class CorrectionBuilder:
             *self._moves_out_of_room(other, self.canonical_room_name(room)),
         )
         return self.base_command._replace(changes=changes)
+
+    def swaps_for(self, actor: Actor, occupants: Sequence[Occupant]) -> list[Swap]:
+        """Return the possible swaps of a room's only occupant. Several occupants have none."""
+        if len(occupants) != 1:
+            return []
+        [(section, room, when)] = occupants
+        booking = self.history.booking_by_number(section.request)
+        return list(find_swaps(self.history, actor, booking, room, when.stored))
 
     def close(self, rooms: Sequence[str], *, move: bool) -> CorrectPlacements:
         changes = _moves_for_occupants(self.occupants(rooms), None) if move else ()

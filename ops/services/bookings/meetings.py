@@ -1,4 +1,4 @@
-"""Internal: cancel, move, reschedule or restore one meeting. The functions raise InvalidInput or Forbidden."""
+"""Internal: cancel, move, swap, reschedule or restore one meeting. The functions raise InvalidInput or Forbidden."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import NamedTuple
 from nodes.rooms.principals import Principal
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor, SelectedMeetings
+from ops.services.bookings.swaps import find_swaps, require_swap
 from ops.services.plans import Actor, CommandPlan
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.term_calendar import Occurrence
@@ -41,6 +42,15 @@ def plan_move(
 ) -> CommandPlan[CorrectPlacements]:
     editor, role = _editor_and_role(history, actor, meeting, attempt)
     return CommandPlan(meeting.select_in(editor).move(destination), role)
+
+
+def plan_swap(
+    history: RequestHistory, actor: Actor, meeting: MeetingChoice, attempt: Attempt, key: str
+) -> CommandPlan[CorrectPlacements]:
+    editor, role = _editor_and_role(history, actor, meeting, attempt)
+    booking, meetings = history.booking_by_number(meeting.number), meeting.select_in(editor)
+    swap = require_swap(find_swaps(history, actor, booking, meeting.room, meetings.scope.times), key)
+    return CommandPlan(meetings.move(swap.room.id)._replace(changes=swap.changes), role)
 
 
 def plan_rescheduling(

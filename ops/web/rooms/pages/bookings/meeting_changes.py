@@ -22,11 +22,14 @@ from ops.services.bookings.meetings import (
     plan_move,
     plan_rescheduling,
     plan_restoration,
+    plan_swap,
 )
+from ops.services.bookings.swaps import find_swaps, require_swap, requirements_for_move
 from ops.services.plans import Actor, CommandPlan
 from ops.text.dates import meeting_in_words
 from ops.text.meeting_times import prevent_line_breaks
 from ops.text.translations import Translations
+from ops.web.actions.commands import SWAP
 from ops.web.actions.unconfirmed_corrections import (
     CANCEL_MEETING,
     MOVE_MEETING,
@@ -54,11 +57,9 @@ from ops.web.views.selected_meeting import (
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.meeting_times import DAYS
-from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.placements import times_by_overlap_count
-from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import is_operator
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -77,7 +78,7 @@ Step = Callable[[Request, SelectedMeeting, SelectedMeetings], Awaitable[Response
 VERSION_FIELD: Final = "version"
 WHOLE_BOOKING: Final = "reserva"
 """The scope of the final cancellation."""
-_TRANSIENT_FIELDS: Final = "vista", "destino", "rechazo", "detalle"
+_TRANSIENT_FIELDS: Final = "vista", "destino", "intercambio", "rechazo", "detalle"
 """The parameters that are dropped on the way back from a preview to its form."""
 _ERROR_FIELDS: Final = {"in_break": "dia", "no_weekday": "dias"}
 """The field at which the form for a new time shows an error of the editor, unless that is the start."""
@@ -115,6 +116,7 @@ def build_routes(
         kind: str,
         use_case: Callable[[RequestHistory, Actor, MeetingChoice, Attempt], CommandPlan[CorrectPlacements]],
         result_url: str = "",
+        subject: str = "",
     ) -> Response:
         """Redirect to the preview of an edit. Raises InvalidCorrection.
 
@@ -124,7 +126,7 @@ def build_routes(
         if result_url:
             typed = [item for item in request.query_params.multi_items() if item[0] not in _TRANSIENT_FIELDS]
             back_url = f"{request.url.path}?{QueryParams(typed)}"
-        subject = " / ".join(selected.editor.section_names)
+        subject = subject or " / ".join(selected.editor.section_names)
         origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
         actor, meeting = signed_in_user(request).actor, _meeting_choice(request, selected)
 
@@ -150,6 +152,13 @@ def build_routes(
             return _redirect_with_error(request, selected, error)
 
     async def move_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
+        actor = signed_in_user(request).actor
+        swaps = find_swaps(follower.history, actor, selected.booking, selected.room_id, meetings.scope.times)
+        if key := request.query_params.get("intercambio"):
+            room, other, _ = require_swap(swaps, key)
+            names = translations_for(request)("reason.both", some=selected.booking.full_name, others=other.full_name)
+            result_url = meeting_url(selected.booking.number, selected.day, selected.start, room.id)
+            return await redirect_to_preview(request, selected, SWAP, partial(plan_swap, key=key), result_url, names)
         if destination := request.query_params.get("destino"):
             result_url = meeting_url(selected.booking.number, selected.day, selected.start, destination)
             return await redirect_to_preview(
@@ -159,7 +168,7 @@ def build_routes(
         choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, times)
         choices = FreeRoomChoices(*([room for room in rooms if room.id != selected.room_id] for rooms in choices))
         count = len(selected.editor.booking.dated_times(times).occurrences())
-        context = _template_context(request, selected, meetings)
+        context = _template_context(request, selected, meetings) | {"swaps": list(swaps)}
         return render_template(request, "rooms/move_meeting.html", choices=choices, count=count, **context)
 
     async def reschedule_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
@@ -251,8 +260,8 @@ def _free_rooms(
     booking, catalog = selected.editor.booking, availability.catalog
     free = availability.free_during(times)
     as_lab = any(placement.as_lab for placement in booking.placements)
-    if selected.rooms:
-        position = catalog.ids.index(selected.room_id)
+    position = catalog.ids.index(selected.room_id) if selected.rooms else None
+    if position is not None:
         own_times = booking.rooms_during(booking.meetings).get(selected.rooms[0], NEVER)
         free |= catalog.bits[position] & availability.free_during(times - own_times)
         as_lab = any(placement.as_lab for placement in booking.placements if placement.room == position)
@@ -260,12 +269,7 @@ def _free_rooms(
         free &= catalog.rooms_open_to(booking.faculty_id)
     if not as_lab:
         free &= ~catalog.labs
-    # A booking that asked for one particular room has no such requirement for the next.
-    room_names = {normalize_name(room) for room in catalog.ids}
-    requirements = Requirements(
-        seats=seats_during(booking.requirements, meetings.times_in_same_room, meetings.calendar),
-        needs=tuple(need for need in booking.requirements.needs if normalize_name(need) not in room_names),
-    )
+    requirements = requirements_for_move(selected.booking, position, meetings.times_in_same_room)
     suitable = suitable_rooms(catalog, free, requirements)
     suitable.sort(key=lambda room: as_lab and room.kind != LAB)
     suitable_ids = {room.id for room in suitable}

@@ -251,7 +251,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
 def _render_meeting_preview(
     request: Request, pending_correction: PendingCorrection, previews: CorrectionPreviews, *, may_undo: bool
 ) -> Response:
-    """Show a correction that started from a booking's page. It concerns one booking, so sentences replace tables."""
+    """Show a correction that started from a booking's page. For one or two bookings, sentences replace tables."""
     origin, effects, translate = pending_correction.origin, pending_correction.sections, translations_for(request)
     removed = {meeting for effect in effects for _, when in effect.removed for meeting in when.occurrences()}
     day = parse_date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
@@ -263,9 +263,8 @@ def _render_meeting_preview(
         pending=pending_correction,
         kind=origin.kind,
         title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),
-        sentences=[sentence for effect in effects for sentence in effect_sentences(effect, translate)],
+        sentences=[(effect.name, sentence) for effect in effects for sentence in effect_sentences(effect, translate)],
         is_over_capacity=any(effect.over_capacity for effect in effects),
-        names=[name for effect in effects if len(effect.names) > 1 for name in effect.names],
         removed_count=len(removed),
         conflicts=previews.conflict_rows(request),
         undo_url=undo_url(seq, origin.previous_panel_url) if seq and may_undo else "",

@@ -127,6 +127,7 @@ def build_routes(
             buildings=buildings,
             about=room_titles[0] if room_titles else "",
             choices=room_choices(action_name, room_map, map_builder, builder, departing_occupants, translate),
+            swaps=builder.swaps_for(signed_in_user(request).actor, departing_occupants) if action_name == MOVE else (),
             id=fields.get("id") or str(uuid4()),
             reason=fields.get("motivo", ""),
             wrong=fields.get("mal"),
@@ -156,7 +157,7 @@ def build_routes(
         return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
 
     async def submit_correction(request: Request) -> Response:
-        """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
+        """Preview the correction if the form has `vista` or `intercambio`, and otherwise apply it at once."""
         form, translate = await read_form(request), translations_for(request)
         if signed_in_user(request).operator is None and form.get("accion") not in (MOVE, SWAP):
             raise HTTPException(403)
@@ -176,6 +177,8 @@ def build_routes(
         url, seq = form_url(room_map, form, rooms, reason), parse_displayed_seq(form, follower)
         if form.get("actualizar"):
             return RedirectResponse(url, 303)
+        if is_swap := action_name == MOVE and bool(form.get("intercambio")):
+            reason = reason or translate(f"preview.reasons.{SWAP}")
         if find_name_error(reason):
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if action_name != MOVE and not form.get("elegida"):
@@ -185,7 +188,8 @@ def build_routes(
             return plan_correction(history, signed_in_user(request).actor, correction, attempt).command
 
         # A preview gets its own id, because a form that is submitted again after Back describes another correction.
-        form_id = None if form.get("vista") else form.get("id")
+        is_preview = is_swap or form.get("vista")
+        form_id = None if is_preview else form.get("id")
         try:
             correction = _parse_correction(form, room_map.term, rooms, translate)
             command = plan(
@@ -194,7 +198,7 @@ def build_routes(
         except InvalidInput as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_unused = isinstance(error, InvalidCorrection) and error.code in ("unused", "unused_from_today")
-            is_stale = is_unused and seq < history.seq
+            is_stale = is_swap or (is_unused and seq < history.seq)
             return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
         except Forbidden:
             raise HTTPException(403, translate("correct.not_own")) from None
@@ -205,10 +209,11 @@ def build_routes(
                 "detalle": _format_program_names([occupant.section.names[0] for occupant in occupants], translate),
             }
             return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
-        if not form.get("vista"):
+        if not is_preview:
             return await apply_correction(request, command, action_name, rooms, url, seq)
-        subject = translate("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
-        origin = CorrectionOrigin(action_name, subject or _rooms_title(room_map, rooms, translate), url)
+        kind, other_room = (SWAP, command.changes[0].to) if is_swap else (action_name, form.get("elegida"))
+        subject = translate("reason.both", some=rooms[0], others=other_room) if kind == SWAP else None
+        origin = CorrectionOrigin(kind, subject or _rooms_title(room_map, rooms, translate), url)
         result = previews.redirect_if_changed_since(url, command, seq) or await previews.preview(
             origin, command, lambda: plan(correction, Attempt())
         )
@@ -270,7 +275,8 @@ def _parse_correction(form: FormData, term: str, rooms: Sequence[str], translate
     )
     if action_name == MOVE:
         meeting_at = parse_hours_input(str(form.get("cuando", "")), translate).hours
-        return replace(correction, room_move=RoomMove(rooms[0], other or None, meeting_at))
+        room_move = RoomMove(rooms[0], other or None, meeting_at)
+        return replace(correction, room_move=room_move, swap_key=str(form.get("intercambio", "")))
     if action_name == SWAP:
         return replace(correction, swap=(rooms[0], other))
     if action_name == REOPEN:
