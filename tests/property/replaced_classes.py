@@ -13,11 +13,12 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.change import BookingChange, plan_change
 from ops.services.bookings.denials import may_undo_placement, plan_offer, plan_offer_undo, remedy_form_key
 from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.meetings import MeetingChoice, plan_swap
 from ops.services.days import DayRange
 from ops.services.plans import Actor
 from ops.web.mail.messages import draft_messages
 from ops.web.views.own_bookings import timeline_entries
-from projections.rooms.commands import Amendment, Change, SetTermDates, SetTermRules, TermChangeResult
+from projections.rooms.commands import Amendment, SetTermDates, SetTermRules, TermChangeResult
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY
@@ -164,10 +165,11 @@ class SeveralClasses:
         later = [key for key in self.coming("Drama", "Ethics") if key[1] >= first]
         is_series = len({(key[0], self.meetings[key][1]) for key in later}) == 2 and self.random.random() < 0.5
         drama, ethics = (self.meetings[name, first][1] for name in ("Drama", "Ethics"))
-        changes = Change(1, self.ids["Drama"], drama, ethics), Change(1, self.ids["Ethics"], ethics, drama)
-        self.registrar.correct(self.reason(), changes=changes, first=str(first), last="" if is_series else str(first))
+        meeting = MeetingChoice(self.booking(self.ids["Drama"]).number, first, 9 * 60, drama, is_series)
+        choice = f"{self.booking(self.ids['Ethics']).number}:{ethics}"
+        self.do(plan_swap(self.registrar.history, ACTOR, meeting, Attempt(reason=self.reason()), choice).command)
         for key in later:
-            if is_series or key[1] == first:
+            if ("Drama", key[1]) in later and (is_series or key[1] == first):
                 hour, room, account = self.meetings[key]
                 self.meetings[key] = hour, ethics if room == drama else drama, account
 
