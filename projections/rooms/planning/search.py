@@ -3,7 +3,7 @@
 An unassigned section takes a room that few others occupy, and the evicted sections look for free rooms. Most steps
 only exchange one unassigned section for another; they are repeated until an evicted section finds a free room.
 
-A term of 1,400 sections takes a quarter of a million steps, so their code avoids repeated work and attribute lookups.
+A term of 1,400 sections takes tens of thousands of steps, so their code avoids repeated work and attribute lookups.
 """
 
 from __future__ import annotations
@@ -132,7 +132,7 @@ class Search:
             index = floor(random() * len(pending_sections))
             section = pending_sections[index]
             # The last step found no free room for the sections that it evicted, and nothing has changed since.
-            evicted_sections = self._place_and_evict(section, step > 0, section not in last_evicted)
+            evicted_sections = self._place_and_evict(section, protected, step > 0, section not in last_evicted)
             if evicted_sections is None:
                 continue
             last_evicted = evicted_sections
@@ -143,7 +143,9 @@ class Search:
                 return dropped_sections
         return None
 
-    def _place_and_evict(self, section: int, may_reject: bool, may_have_free_room: bool) -> Sequence[int] | None:
+    def _place_and_evict(
+        self, section: int, protected: int, may_reject: bool, may_have_free_room: bool
+    ) -> Sequence[int] | None:
         """Give a section a free or little used room, and return the evicted sections that find no free room.
 
         With `may_reject`, a step that leaves several sections without a room is usually undone, and None is returned.
@@ -154,7 +156,7 @@ class Search:
             assignment.put(section, lowest_set_bit(free_rooms))
             return ()
 
-        room, only_blocker = self._least_contested_room(section)
+        room, only_blocker = self._least_contested_room(section, protected)
         # Nearly all steps evict one section from this very room, rather than from a room that shares space with it.
         # Such a step is never rejected, so it needs no savepoint.
         if only_blocker is not None and assignment.rooms[only_blocker] == room:
@@ -176,18 +178,28 @@ class Search:
             return None
         return evicted_sections
 
-    def _least_contested_room(self, section: int) -> tuple[int, int | None]:
-        """Return the sampled room with the fewest blockers, and its blocker if it has only one."""
-        assignment, random = self._assignment, self._random
-        rooms = self._cached_room_positions(assignment.problem.candidates[section])
-        best_room, fewest_blockers = NO_ROOM, len(assignment.rooms)
-        neighbors, users, room_count = assignment.problem.neighbors[section], assignment.users, len(rooms)
+    def _least_contested_room(self, section: int, protected: int) -> tuple[int, int | None]:
+        """Return the sampled room with the fewest blockers, and its blocker if it has only one.
+
+        A blocker with the same times and no additional candidate room would be just as hard to place. Its room is the
+        last resort, unless the exchange serves a `protected` section at the expense of an unprotected one.
+        """
+        assignment, problem, random = self._assignment, self._assignment.problem, self._random
+        slots, candidates = problem.slots, problem.candidates
+        rooms = self._cached_room_positions(candidates[section])
+        best_room, only_blocker, fewest_blockers = NO_ROOM, None, len(assignment.rooms)
+        neighbors, users, room_count = problem.neighbors[section], assignment.users, len(rooms)
         for _ in range(ROOMS_SAMPLED):
             room = rooms[floor(random() * room_count)]
             blockers = neighbors & users[room]
             count = blockers.bit_count()
             if count == 1:
-                return room, blockers.bit_length() - 1
-            if count < fewest_blockers:
-                best_room, fewest_blockers = room, count
-        return best_room, None
+                blocker = blockers.bit_length() - 1
+                has_other_options = slots[blocker] != slots[section] or candidates[blocker] & ~candidates[section]
+                if has_other_options or (not protected & blockers and protected >> section & 1):
+                    return room, blocker
+                if best_room == NO_ROOM:
+                    best_room, only_blocker = room, blocker
+            elif count < fewest_blockers:
+                best_room, only_blocker, fewest_blockers = room, None, count
+        return best_room, only_blocker

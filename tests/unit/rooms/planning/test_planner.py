@@ -8,7 +8,11 @@ from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment
 from projections.rooms.planning.planner import Cause, FullSlot, Phase, Section, plan_rooms
+from projections.rooms.planning.problem_encoding import PlanningProblem
+from projections.rooms.planning.search import Search
+from projections.rooms.planning.term_rooms import TermRooms
 from projections.rooms.state.term import Term
 from tests.unit.rooms.driver import Driver
 
@@ -122,3 +126,29 @@ def test_a_plan_that_runs_out_of_time_is_no_worse_than_row_order(ignore_order):
     plan = plan_for(rooms, sections, ignore_order=ignore_order, out_of_time=lambda: True)
     assert plan.timed_out
     assert plan.assigned_in_order <= plan.assigned_count < plan.upper_bound == len(sections)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_all_sections_are_assigned_if_most_have_the_same_times(seed):
+    """Most exchanges in such a list gain nothing, and must not use up the search's steps."""
+    rng = random.Random(seed)
+    usual_times = "MO 08:00-09:00", "MO 09:00-10:00", "MO 10:00-11:00"
+    rare_times = "MO 08:00-09:30", "MO 09:30-11:00"
+    rooms, sections = [room(f"A{number}", 20 + number) for number in range(60)], []
+    for filled_room in rooms:
+        for times in rare_times if rng.random() < 0.2 else usual_times:
+            sections.append(section(filled_room.seats - rng.randrange(8), times))
+    rng.shuffle(sections)
+    assert plan_for(rooms, sections).assigned_count == len(sections)
+
+
+def test_a_section_replaces_an_identical_one_of_lower_priority():
+    """Every other room has two blockers, so the search would not reach this exchange as a last resort."""
+    catalog = Catalog.in_given_order(room(f"A{number}", 30) for number in range(10))
+    sections, rooms = [section(30, EARLY, LATE)] * 2, [NO_ROOM, 0]
+    for number in range(1, 10):
+        sections += section(30, EARLY), section(30, LATE)
+        rooms += number, number
+    assignment = Assignment(PlanningProblem(TermRooms(Term("2025-2", 0, catalog)), sections, ()), enumerate(rooms))
+    Search(assignment, 0, lambda _: True).assign_by_priority(range(len(sections)))
+    assert assignment.rooms == [0, NO_ROOM, *rooms[2:]]
