@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from nodes.keys import principals
-from nodes.keys.allow_list import AllowList
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.public_keys import KeysError
 from nodes.keys.secret_keys import State, load_secret, secret_file_version
 from nodes.process.logs import logger
@@ -15,13 +15,14 @@ class SigningKeys:
     """Load the checkpoint signing keys from `directory`, the `keys` setting.
 
     `own` names the server that signs, or is None if this process only verifies. Checkpoints are signed whenever a key
-    exists, even with `security = "none"`. A missing key is logged once.
+    exists, even with `security = "none"`. A missing key is logged once. `watcher` is the process's allow-list.
     """
 
-    def __init__(self, directory: Path, own: str | None = None) -> None:
+    def __init__(self, directory: Path, own: str | None = None, watcher: AllowListWatcher | None = None) -> None:
         self._directory = directory
         self._server_name = own
-        self._allow_list = AllowList(directory)
+        self._watcher = watcher or AllowListWatcher(directory)
+        self._seen_change_count = self._watcher.changes
         self._keys_by_server = self._load_public_keys()
         self._secret_version = self._read_secret_version()
         self.seed = self._load()
@@ -32,8 +33,10 @@ class SigningKeys:
 
     def refresh(self) -> bool:
         """Reload changed keys from disk. Return True if this server's own signing key changed."""
-        is_changed = self._allow_list.refresh()
+        self._watcher.refresh()
+        is_changed = self._watcher.changes != self._seen_change_count
         if is_changed:
+            self._seen_change_count = self._watcher.changes
             self._keys_by_server = self._load_public_keys()
         state = self._read_secret_version()
         if state == self._secret_version and not is_changed:
@@ -46,12 +49,10 @@ class SigningKeys:
 
     def _load_public_keys(self) -> dict[str, tuple[bytes, ...]]:
         keys_by_server: dict[str, tuple[bytes, ...]] = {}
-        for public_keys in self._allow_list.all():
+        for public_keys in self._watcher.allow_list.all():
             if public_keys.signing is not None:
-                keys_by_server[public_keys.principal.name] = (
-                    *keys_by_server.get(public_keys.principal.name, ()),
-                    public_keys.signing,
-                )
+                name = public_keys.principal.name
+                keys_by_server[name] = (*keys_by_server.get(name, ()), public_keys.signing)
         return keys_by_server
 
     def _load(self) -> bytes | None:

@@ -38,6 +38,7 @@ from es.replication.role_transitions import Role
 from nodes.config.cluster import ClusterConfig, ServerConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.signing_keys import SigningKeys
 from nodes.process.exporter import HttpExporter, build_registry
 from nodes.process.jobs import BACKUP_STATUS_FILE, read_job_status
@@ -359,10 +360,12 @@ def run(config: ClusterConfig, name: str, application: Application, *, advice: s
     Halted, each with a one-line message.
     """
     server_config = config.server(name)
-    keys = SigningKeys(config.keys, name)
+    watcher = AllowListWatcher(config.keys)
+    keys = SigningKeys(config.keys, name, watcher)
     snapshots = SnapshotManager(config, server_config, application, keys)
     log = snapshots.open_log()
-    security = security_of(config, principals.server(name))
+    watcher.refresh()  # a key may have been revoked while a long log was read
+    security = security_of(config, principals.server(name), watcher)
     loop, context = Loop(), sockets.context()
     authenticator = Authenticator(security, loop, context, application.roles, connection_limits(*DOORS))
     server = Server(

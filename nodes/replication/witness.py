@@ -69,7 +69,7 @@ class WitnessProcess(Collector):
         else:
             bootstrap = Bootstrap(config.cluster_id, names, config.preferred, secrets.token_hex(16))
         self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names, bootstrap, rebuild)
-        self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
+        self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch, authenticator.security.allow_list_watcher)
         self.undelivered_count = 0
         self._loop = loop
         self._context = context

@@ -53,6 +53,8 @@ class Security(Protocol):
 class NoSecurity:
     """Disabled security: traffic is not encrypted and peers are not authenticated."""
 
+    allow_list_watcher = None
+
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
         """Leave the socket unchanged."""
 
@@ -80,9 +82,9 @@ class CurveSecurity:
         self._secret_version = secret_file_version(directory, own)
         self._secret_keys = load_secret(directory, own)
         self._secret_problem: str | None = None
-        self._allow_list_watcher = allow_list or AllowListWatcher(directory)
-        self._seen_change_count = self._allow_list_watcher.changes
-        self._seen_revocation_count = len(self._allow_list_watcher.revocations)
+        self.allow_list_watcher = allow_list or AllowListWatcher(directory)
+        self._seen_change_count = self.allow_list_watcher.changes
+        self._seen_revocation_count = len(self.allow_list_watcher.revocations)
         self._pinned_keys: set[tuple[Principal, bytes | None]] = set()
         """Each peer's keys that sockets may still expect. A new socket can pin a new key before the next `refresh`."""
 
@@ -94,7 +96,7 @@ class CurveSecurity:
     @property
     def allow_list(self) -> AllowList:
         """The keys that may connect."""
-        return self._allow_list_watcher.allow_list
+        return self.allow_list_watcher.allow_list
 
     def listen(self, socket: zmq.Socket[bytes], door: str) -> None:
         """Configure a socket as a CURVE server.
@@ -123,7 +125,7 @@ class CurveSecurity:
 
     def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
-        watcher = self._allow_list_watcher
+        watcher = self.allow_list_watcher
         watcher.refresh()
         is_changed = watcher.changes != self._seen_change_count
         revoked_keys = frozenset(watcher.revocations[self._seen_revocation_count :])

@@ -9,6 +9,7 @@ from es.log.signed_checkpoint import SignedCheckpoint, encode
 from es.replication.clock_reading import ClockReading
 from es.replication.messages import Checkpointed, Heartbeat, Message
 from nodes.config.cluster import ClusterConfig
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.signed_checkpoints.peer_store import PeerCheckpointStore
 from nodes.replication.signed_checkpoints.writer import CheckpointWriter
@@ -23,9 +24,11 @@ class WitnessCheckpoints:
     Pass every message to `on_message` before the witness protocol sees it, and send the results back to the sender.
     """
 
-    def __init__(self, config: ClusterConfig, epoch: Callable[[], int]) -> None:
+    def __init__(
+        self, config: ClusterConfig, epoch: Callable[[], int], watcher: AllowListWatcher | None = None
+    ) -> None:
         """`epoch` returns the latest epoch that the witness has granted; checkpoints of a later one are rejected."""
-        self._keys = SigningKeys(config.keys)
+        self._keys = SigningKeys(config.keys, watcher=watcher)
         self._writer = CheckpointWriter(config.witness.data)
         self._server_names = frozenset(server.name for server in config.servers)
         self._cluster_id = config.cluster_id

@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 
 from es.log.signed_checkpoint import Checkpoint, SignedCheckpoint, encode
+from nodes.keys import allow_list_watcher
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.keys.key_management import revoke_keys, rotate_keys
 from nodes.keys.principals import server
 from nodes.keys.public_keys import add_to_allow_list
@@ -27,6 +29,7 @@ from nodes.replication.signed_checkpoints.peer_store import (
     UNSIGNED,
     PeerCheckpointStore,
 )
+from nodes.transport.curve import CurveSecurity
 from tests.unit.nodes.signers import CLUSTER, create_keys, signed
 
 REACHABLE_SEQ = 1 << 30
@@ -34,6 +37,12 @@ REACHABLE_SEQ = 1 << 30
 
 def is_plausible(checkpoint: Checkpoint) -> bool:
     return checkpoint.seq <= REACHABLE_SEQ
+
+
+@pytest.fixture(autouse=True)
+def recheck_keys_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Two quick changes can give the key directory the same timestamp, so only the recheck would find the second."""
+    monkeypatch.setattr(allow_list_watcher, "RECHECK_S", 0)
 
 
 @pytest.fixture
@@ -197,3 +206,17 @@ def test_signing_keys_pick_up_a_rotated_key(keys: Path) -> None:
 def test_without_a_key_nothing_is_signed(tmp_path: Path) -> None:
     assert SigningKeys(tmp_path / "none", "a").seed is None
     assert SigningKeys(tmp_path / "none").public_keys_of("a") == ()
+
+
+def test_signing_keys_and_sockets_both_see_a_change_in_a_shared_allow_list(keys: Path) -> None:
+    watcher = AllowListWatcher(keys)
+    signing_keys, security = SigningKeys(keys, "a", watcher), CurveSecurity(keys, server("a"), ["a", "b"], watcher)
+    revoke_keys(keys, server("b"))
+    assert security.refresh().revoked_kinds == {"server"}
+    signing_keys.refresh()
+    assert signing_keys.public_keys_of("b") == ()
+
+    revoke_keys(keys, server("stranger"))
+    signing_keys.refresh()
+    assert (signing_keys.public_keys_of("stranger"), watcher.changes) == ((), 2)
+    assert security.refresh().revoked_kinds == {"server"}
