@@ -49,6 +49,7 @@ from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.lists.courses.sections import SkippedRow
+from ops.lists.files.tables import DecodedFile
 from ops.lists.request_rows import ROLES
 from ops.lists.requests import RequestImport
 from ops.lists.values.meanings import Answers
@@ -175,8 +176,8 @@ def _read_request_file(
     read_options = ReadOptions(faculty_id, options.columns, options.sheets, first_day, options.apart, options.duration)
     answers = Answers(options.meanings, options.keep_columns, options.forget_answers, options.roles)
 
-    def read(data: bytes, faculties: Mapping[int, str], **other_options: Any) -> RequestImport:
-        return reader.read(data, faculties, read_options._replace(**other_options), answers)
+    def read(source: DecodedFile, faculties: Mapping[int, str], **other_options: Any) -> RequestImport:
+        return reader.read(source, faculties, read_options._replace(**other_options), answers)
 
     parsed_file = read_import_file(file, partial(new_faculties.read, read), ROLES, ask=not options.yes)
     return with_list_choices(parsed_file, cross_listed=options.cross_listed, keep_rooms=options.keep_rooms)

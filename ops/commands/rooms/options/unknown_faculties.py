@@ -16,6 +16,7 @@ from ops.commands.log.command_log import local_log
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import REFUSED, OperationError
+from ops.lists.files.tables import read_candidate_tables
 from ops.lists.requests import RequestImport
 from ops.services.imports.new_faculties import FacultyOffer, plan_new_faculties
 from ops.services.server_requests import send_directory_change
@@ -51,7 +52,8 @@ class FacultiesToAdd:
         Raise OperationError if they were requested but cannot be added.
         """
         self.config = self._current_config
-        parsed_file = read(data, faculties=self.config.faculty_names(), **options)
+        source = read_candidate_tables(data)
+        parsed_file = read(source, faculties=self.config.faculty_names(), **options)
         unknown_names = parsed_file.unknown_faculties
         used_ids = self._used_faculty_ids() if unknown_names else []
         self._offer = plan_new_faculties(self.config, used_ids, unknown_names, self._confirmed_names)
@@ -60,7 +62,7 @@ class FacultiesToAdd:
             return parsed_file
         faculties = {**self.config.logged.faculties, **self._offer.names_by_new_id}
         self.config = replace(self.config, logged=self.config.logged._replace(faculties=faculties))
-        return read(data, faculties=self.config.faculty_names(), **options)
+        return read(source, faculties=self.config.faculty_names(), **options)
 
     def _used_faculty_ids(self) -> list[int]:
         try:
