@@ -43,6 +43,7 @@ def test_proposal_is_changed_and_booked_by_keyboard(site, visit):
     form.get_by_role("checkbox", name="Annex").press("Space")
     form.get_by_role("checkbox", name=re.compile("^East ")).press("Space")
     expect(form.locator("#total b")).to_have_text("460")
+    form.locator("#personas").fill("455")
     form.locator("#hasta").fill("17:00")
     expect(form.locator(".when")).to_contain_text("17:00")
     form.keyboard.press("Enter")
@@ -111,11 +112,38 @@ def test_any_room_can_be_moved_and_missing_seats_are_shown(browse):
     page.click("Ver la reserva")
     assert "Total de puestos: 460" in page.text("#meeting")
     page.click(page.find("a[href$='/cambiar']"))
+    page.fill("Personas", "1,200")
+    assert page.submit().status == 400
     page.fill("Personas", "470")
     page.submit()
+    assert page.count("#effects.warning") == 1
     page.submit()
     page.click("Ver la reserva")
     assert "10 personas no tienen puesto." in page.text("#meeting")
+    assert "210" in browse("/hoy?ver=over_capacity").find("main li", "Moved").text()
+
+
+def test_restored_exam_gets_its_own_rooms(site, browse):
+    page = browse(form_url("Restored", 29), language="en")
+    page.submit()
+    for action in ("Cancel…", "Restore the meeting"):
+        page.click(action)
+        page.submit()
+        page.click("Show the booking")
+    assert rooms_of(site, "Restored") == [["Annex", "Hall"]]
+
+
+def test_lost_room_is_replaced_from_today_unless_the_others_suffice(site, browse):
+    browse(form_url("Lost", 30)).submit()
+    site.run("room", "close", "Hall", "--on", "2026-10-30", "--move", "--allow-unplaced", "--reason", "leak")
+    [exam] = (row["transaction_id"] for row in site.rows("allocations") if row["program"] == "Lost")
+    site.run("change", exam, "--detail", "headcount=200")
+    assert not browse("/hoy", language="en").links("Find a room")
+    site.run("change", exam, "--detail", "headcount=450")
+    page = browse("/hoy", language="en")
+    page.click("Find a room")
+    page.submit()
+    assert rooms_of(site, "Lost") == [["Annex", "East+West"]]
 
 
 def test_form_says_if_all_free_rooms_together_are_too_small(browse):

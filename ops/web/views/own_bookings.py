@@ -47,6 +47,8 @@ def summarize_request(booking: Booking, translate: Translations) -> RequestSumma
 
 def state_key(booking: Booking) -> str:
     """Return the key of a booking's state in the translations `my_requests.states`."""
+    if booking.dismissed_seq:
+        return "dismissed"
     is_withdrawn = booking.rejection is not None and booking.rejection.cause in (WITHDRAWN, OWNER_REMOVED)
     return WITHDRAWN if is_withdrawn else booking.reported_state
 

@@ -35,8 +35,9 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
         reference = old_times
     if not any(placement.times.overlaps(reference) for placement in section.original):
         if times := new_times - section.untouched_meetings:
-            granted_count = stored_request.classrooms + stored_request.labs + stored_request.mobile
-            yield from (MissingRoom(None, times, room not in stored_request.classrooms) for room in granted_count)
+            for room in stored_request.classrooms + stored_request.labs + stored_request.mobile:
+                # Only its first rooms tell how a headcount was divided.
+                yield MissingRoom(room if section.fit.headcount else None, times, room not in stored_request.classrooms)
         return
     partial = [placement for placement in section.original if placement.times != old_times]
     needed_times = defaultdict[Placement, Times](Times)

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import Placements, unchanged_meetings, unplaced_times
@@ -121,6 +122,8 @@ def effect_between(before: BookingState, after: BookingState, today: date | None
         relevant_times &= after.calendar.days(today) | changed_times
     requirements = after.requirements
     times_without_room = unplaced_times(after.placements, requirements.times) & relevant_times
+    rooms = after.rooms_during(relevant_times)
+    crowded_times = union(unseated_people(requirements.headcount, rooms).values())
     return BookingEffect(
         faculty_id=after.faculty_id,
         transaction_id=after.transaction_id,
@@ -134,8 +137,8 @@ def effect_between(before: BookingState, after: BookingState, today: date | None
         unplaced=after.dated_times(times_without_room) if times_without_room else None,
         over_capacity=[
             room.id
-            for room, times in after.rooms_during(relevant_times).items()
-            if 0 < room.seats < seats_during(requirements, times, after.calendar)
+            for room, times in rooms.items()
+            if 0 < room.seats < seats_during(requirements, times, after.calendar) or times.overlaps(crowded_times)
         ],
     )
 

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from es.name_validation import fold_for_search
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.instructors import taught_meetings
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
@@ -95,7 +96,16 @@ def pending_decisions(
     remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
     candidates = [_build_denied_section(history.booking(row)) for row in open_denials(history, term)]
-    candidates += [_build_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
+    crowded = {section.request: section for section in _sections_above_headcount(history, term, remaining_times)}
+    for shortage in query.shortages():
+        # A booking with a headcount may have given up a room that it does not need.
+        if (
+            crowded.pop(shortage.section.request, None)
+            or shortage.section.unplaced
+            or not shortage.section.fit.headcount
+        ):
+            candidates.append(_build_unplaced_section(shortage, remaining_times))
+    candidates += crowded.values()
     candidates += _cross_term_collisions(history, term)
     candidates += _sections_of_removed_people(history, term, today, minute)
     candidates += [
@@ -213,6 +223,18 @@ def _pending_booking(kind: str, booking: Booking, dated_times: DatedTimes) -> Pe
 def _build_denied_section(denial: Booking) -> PendingSection:
     section = _pending_booking(NO_ROOM, denial, denial.dated_times(Times.of(denial.hours)))
     return section._replace(is_denied=True, is_unsatisfiable=denial.is_unsatisfiable)
+
+
+def _sections_above_headcount(history: RequestHistory, term: str, remaining_times: Times) -> Iterator[PendingSection]:
+    """Yield the bookings whose rooms together are too small. The people without a seat count for the smallest room."""
+    for booking in history.revised_bookings(term):
+        if booking.state == CONFIRMED and (headcount := booking.requirements.headcount):
+            state = booking.to_state()
+            if unseated := unseated_people(headcount, state.rooms_during(state.meetings & remaining_times)):
+                times = unseated[count := max(unseated)]
+                room = min(state.rooms_during(times), key=lambda room: room.seats)
+                section = _pending_booking(OVER_CAPACITY, booking, booking.dated_times(times))
+                yield section._replace(room=room, fit=section.fit._replace(seats=room.seats + count))
 
 
 def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:

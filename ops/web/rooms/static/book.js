@@ -66,8 +66,7 @@ function keepDuration() {
 document.getElementById("refresh").hidden = true;
 form.addEventListener("input", ({ target }) => {
   if (target === start) keepDuration();
-  if (target.name === "personas") {
-    hasChosenRooms = false;
+  if (target.name === "personas" && !hasChosenRooms) {
     // Enter may be pressed before the next proposal arrives.
     for (const box of form.querySelectorAll("[name=aulas]")) box.disabled = true;
   }

@@ -196,10 +196,12 @@ def _parse_amendment_values(
         values["details"] = tuple(details)
     if (name := edited.get(NAME)) is not None:
         values["name"] = "" if name == section_name(booking.program, booking.requirements.group) else name
-    if enrollment := edited.get(ENROLLMENT):
-        if not (enrollment.isdecimal() and len(enrollment) < 9 and 1 <= int(enrollment) <= SEATS_MAX):
-            raise InvalidField(ENROLLMENT, translate("amend.bad_enrollment", most=SEATS_MAX))
-        values["seats"] = int(enrollment)
+    for field, text in edited.items():
+        is_count = field == ENROLLMENT or (detail_fields.get(field) == "headcount" and booking.requirements.headcount)
+        if is_count and not (text.isdecimal() and len(text) < 9 and 1 <= int(text) <= SEATS_MAX):
+            raise InvalidField(field, translate("amend.bad_enrollment", most=SEATS_MAX))
+    if ENROLLMENT in edited:
+        values["seats"] = int(edited[ENROLLMENT])
     if ACCOUNTS in edited:
         values["accounts"] = parse_accounts_field(edited[ACCOUNTS], translate)
     if FEATURES in edited:

@@ -233,11 +233,11 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         if (actor := principal_for_release(signed_in_user(request), booking)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, booking.full_name, f"/solicitudes/{number}")
-        section = PlacementQuery(follower.history, booking.term.name).section(number)
-        if section is None or section.unplaced is None:
+        shortages = PlacementQuery(follower.history, booking.term.name).shortages()
+        if all(shortage.section.request != number for shortage in shortages):
             return _render_refusal_page(request, origin, translate("preview.lacks_none", section=booking.name))
         base = CorrectPlacements(str(uuid4()), booking.term.name, str(actor), translate("preview.reasons.find_room"))
-        base = CorrectionScope.from_now().apply_to_command(base, section.calendar)
+        base = CorrectionScope.from_now().apply_to_command(base, booking.calendar)
         plan = partial(room_search, base, booking.key)
         return await redirect_to_preview(request, origin, plan(), plan)
 
