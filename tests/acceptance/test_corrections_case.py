@@ -201,7 +201,7 @@ def test_corrections_during_a_term_change_only_the_selected_meetings(running, te
         assert "no longer meets September 28" in run(*release, "--on", "2026-09-28", "--transaction-id", f"{term}-28")
     [section] = json.loads(run(*change, "--until", "2026-10-09", "-o", "json"))["sections"]
     assert section["removed"][0]["meetings"] == ["2026-10-12 08:00-10:00"]
-    assert "instructor is now “Ruiz”" in run(*change, "--detail", "instructor=Ruiz", "--dry-run")
+    assert "lecturer is now “Ruiz”" in run(*change, "--detail", "instructor=Ruiz", "--dry-run")
     assert meetings() == ["0907T08 M1", "0914T08 M1", "0921T10 M2", "1005T08 M2"]
     assert run(*release).count("no longer meets") == 2
     assert meetings() == ["0907T08 M1", "0914T08 M1"]

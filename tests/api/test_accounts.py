@@ -130,7 +130,7 @@ def test_api_and_command_assign_some_meetings(api, writer):
     assert instructors() == ([ANA, TOM], [monday, thursday | {"account": TOM}])
 
     output = api.run("change", booking["id"], "--on", "2040-09-10", "--account", EVA)
-    assert "change of instructors: September 10" in output
+    assert f"now taught by {EVA}: September 10" in output
     assert f"{EVA} (September 10, 8:00–10:00)" in " ".join(api.run("explain", booking["id"]).split())
     api.run("change", booking["id"], "--from", "2040-09-17", "--account", EVA)
     assert instructors()[0] == [EVA]

@@ -172,7 +172,7 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
     campus.amend("course", on("2027-03-29"), cancels=True)
     text = site.text(panel(campus)).replace("\N{WORD JOINER}", "")
     assert "Sistemas course in A2 Rings" in text
-    assert "Instructor Noether <i> Monday, March 15, 8:00–10:00 A2, 40 seats · 15 people" in text
+    assert "Lecturer Noether <i> Monday, March 15, 8:00–10:00 A2, 40 seats · 15 people" in text
     assert "Monday, March 29 8:00–10:00 cancelled" in text
     assert re.search(r"No longer meets March 29.+Undo A2 instead of A1, March 15\..+A1 was booked\.", text)
     assert "This meeting was cancelled. Restore" in site.text(panel(campus, "2027-03-29"))
