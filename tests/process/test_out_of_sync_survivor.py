@@ -33,6 +33,8 @@ def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
     home = tmp_path_factory.mktemp("s")
     with cluster(home / "cluster", *OPTIONS) as running:
         pids = {server["name"]: server["pid"] for server in running.complete_status()["servers"]}
+        # Unlike a server in service, one that has only just started may have no signed checkpoint yet.
+        wait_for(lambda: "beside it" in aulario("log", "verify", home / "cluster/server-c").stdout, "a checkpoint on c")
         running.kill(pids["c"])
         book(running, "BeforeBackup")
         assert aulario("backup", home / "backup", "--dir", running.directory).returncode == 0
