@@ -81,7 +81,7 @@ class Term:
 
     def __init__(self, seed, monkeypatch):
         self.random, self.monkeypatch, self.done = Random(seed), monkeypatch, Counter()
-        self.has_guest = seed % 3 == 0
+        self.has_guest, self.keeps_guest = seed % 3 == 0, False
         self.operations = [each for each in OPERATIONS if not (self.has_guest and each.startswith("hand_over"))]
         self.registrar = registrar = Registrar(has_dates=True, is_activated=True)
         registrar.driver.do(ChangeDirectory("level", FormatLevelRaised(4), OPERATOR))
@@ -141,8 +141,11 @@ class Term:
         self.listed[row] = self.random.choice([(each,) for each in PEOPLE if (each,) != self.listed[row]])
         self.is_whole_term = self.random.random() < 0.15
         self.send(WHOLE_TERM if self.is_whole_term else str(self.today))
+        # A guest who has no coming date at one list counts as replaced, so a later list for the whole term drops them.
+        self.keeps_guest &= self.is_whole_term or any(GUEST in meeting.accounts for meeting in self.upcoming())
         for meeting in self.meetings:
-            if (self.is_whole_term or meeting.shown[0] >= self.today) and GUEST not in meeting.accounts:
+            is_kept = self.keeps_guest and GUEST in meeting.accounts
+            if (self.is_whole_term or meeting.shown[0] >= self.today) and not is_kept:
                 meeting.accounts = frozenset(self.listed[meeting.row])
 
     def hand_over(self):
@@ -153,6 +156,8 @@ class Term:
     def hand_over_one_person(self):
         accounts, chosen = self.some_people(), self.random.choice(self.upcoming())
         former, day = self.random.choice(sorted(chosen.accounts)), chosen.at[0]
+        if not any(former in meeting.accounts for meeting in self.meetings[-2:]):
+            return  # the successor's meetings would end early too, so a list would keep them like a substitute's
         self.change(DayRange(first=day), instead_of=former, accounts=accounts)
         for meeting in self.meetings:
             if meeting.shown[0] >= day and former in meeting.accounts:
@@ -168,6 +173,7 @@ class Term:
         accounts = (GUEST,) if self.has_guest else self.random.choice(self.listed)
         day = self.random.choice(self.upcoming()).at[0]
         self.change(DayRange(on=day), accounts=accounts)
+        self.keeps_guest = True
         self.assign(accounts, lambda meeting: meeting.shown[0] == day)
 
     def write_back(self):
@@ -224,7 +230,7 @@ class Term:
     def undo(self):
         if self.undoable is None:
             return
-        self.undone, seq, day, self.is_whole_term, (former, listed, hours) = self.undoable
+        self.undone, seq, day, self.is_whole_term, (former, listed, hours, keeps_guest) = self.undoable
         now = Moment(self.today, 360)
         if self.undone == "send_list":
             assert not self.registrar.undo(now) or day < self.today
@@ -237,7 +243,7 @@ class Term:
             assert isinstance(answer := self.registrar.driver.do(command), TermChangeResult), answer
         pairs = zip(self.meetings, former, strict=True)
         self.meetings = [new if day <= new.shown[0] < self.today else old for new, old in pairs]
-        self.listed, self.hours = listed, hours
+        self.listed, self.hours, self.keeps_guest = listed, hours, keeps_guest
         self.done["late undo" if day < self.today else "prompt undo"] += 1
 
     def wait(self):
@@ -248,7 +254,7 @@ class Term:
     def step(self):
         operation = self.random.choice(self.operations)
         self.actor, self.is_whole_term, seq, before = "", False, self.registrar.seq, self.timetables()
-        state = [meeting.copy() for meeting in self.meetings], list(self.listed), self.hours
+        state = [meeting.copy() for meeting in self.meetings], list(self.listed), self.hours, self.keeps_guest
         getattr(self, operation)()
         if self.registrar.seq > seq:
             self.done[operation] += 1
