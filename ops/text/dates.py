@@ -110,6 +110,11 @@ def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     return text if has_hours else f"{hours_in_words(weekly_hours(dated_times), translate)}, {text}"
 
 
+def booked_times_in_words(dated_times: DatedTimes, translate: Translations) -> str:
+    """Like `meetings_in_words`, but say "all week" for a request without meeting times."""
+    return meetings_in_words(dated_times, translate) or translate("reason.all_week")
+
+
 def requested_times_in_words(hours: Hours, calendar: TermCalendar | None, translate: Translations) -> str:
     """Format a request's times (`Requirements.times`) like `meetings_in_words`."""
     return meetings_in_words(DatedTimes(Times.of(hours), hours, calendar), translate)

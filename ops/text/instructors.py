@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from ops.text.amendments import summarize_meetings
-from ops.text.dates import meetings_in_words
+from ops.text.dates import booked_times_in_words, meetings_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.clashes import Clash
 from projections.rooms.domain.dated_times import DatedTimes
@@ -39,9 +39,7 @@ def handover_in_words(
         for account in more.instructors:
             when = DatedTimes(taught_meetings(more, account) - taught_meetings(fewer, account), new.times, calendar)
             if when.times:
-                yield translate(
-                    key, account=account, when=meetings_in_words(when, translate) or translate("reason.all_week")
-                )
+                yield translate(key, account=account, when=booked_times_in_words(when, translate))
 
 
 def clashes_in_words(clashes: Iterable[Clash], translate: Translations) -> list[str]:

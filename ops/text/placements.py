@@ -6,7 +6,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from ops.text.amendments import changed_meetings_in_words, detail_changes_in_words, enrollment_changes_in_words
-from ops.text.dates import date_limits_in_words, dates_in_words, meetings_in_words, requested_times_in_words
+from ops.text.dates import (
+    booked_times_in_words,
+    date_limits_in_words,
+    dates_in_words,
+    requested_times_in_words,
+)
 from ops.text.instructors import handover_in_words
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
@@ -45,11 +50,6 @@ def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
     if schedule.is_split:
         return "; ".join(placements_in_words(schedule.placements, schedule.unplaced, translate))
     return date_limits_in_words(schedule.when, translate)
-
-
-def booked_times_in_words(dated_times: DatedTimes, translate: Translations) -> str:
-    """Like `meetings_in_words`, but say "all week" for a request without meeting times."""
-    return meetings_in_words(dated_times, translate) or translate("reason.all_week")
 
 
 def amendments_in_words(

@@ -237,5 +237,8 @@ class SeveralClasses:
                 assert shown & self.readers.keys() == readable & {step.reason for step in booking.timeline()}
                 assert set(map(Reader(account).reason_of, booking.timeline())) & self.readers.keys() <= readable
 
-    def timetable(self, account):
-        return [(day, hour, room) for (_, day), (hour, room, own) in self.meetings.items() if own == account]
+    def timetables(self):
+        timetables = {account: [] for account in PEOPLE}
+        for (_, day), (hour, room, account) in self.meetings.items():
+            timetables[account].append((day, hour, room))
+        return timetables

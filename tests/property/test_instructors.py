@@ -263,7 +263,6 @@ class Term:
         elif operation == "undo" or (operation == "wait" and self.undoable and self.undoable[0] not in HANDOVERS):
             self.undoable = None  # the model has no rule for a late undo of new times
         for account, timetable in self.timetables().items():
-            check_page_and_feed(self.registrar.history, account, timetable)
             changed_days = {day for day, _, _ in timetable ^ before[account]}
             assert self.is_whole_term or all(day >= self.today for day in changed_days), operation
             self.check_mail(account, seq, before[account], timetable, operation)
@@ -309,25 +308,14 @@ def check_page_and_feed(history, account, timetable):
     assert sorted(events) == sorted(timetable)
 
 
-def run_several_classes(seeds, monkeypatch):
+def run_histories(model, seeds, monkeypatch):
     done = Counter()
     for seed in seeds:
-        term = SeveralClasses(seed, monkeypatch)
+        term = model(seed, monkeypatch)
         for _ in range(30):
             term.step()
-            for account in PEOPLE:
-                check_page_and_feed(term.registrar.history, account, term.timetable(account))
-        assert check_rooms(term.registrar.driver.batches) == [], seed
-        done += term.done
-    return done
-
-
-def run_histories(seeds, monkeypatch):
-    done = Counter()
-    for seed in seeds:
-        term = Term(seed, monkeypatch)
-        for _ in range(30):
-            term.step()
+            for account, timetable in term.timetables().items():
+                check_page_and_feed(term.registrar.history, account, timetable)
         assert check_rooms(term.registrar.driver.batches) == [], seed
         done += term.done
     return done
@@ -335,18 +323,18 @@ def run_histories(seeds, monkeypatch):
 
 @pytest.mark.slow
 def test_page_feed_and_mail_agree_with_the_model(monkeypatch):
-    done = run_histories(range(12), monkeypatch)
+    done = run_histories(Term, range(12), monkeypatch)
     assert done.keys() >= {*OPERATIONS, "late undo", "prompt undo"} - {"write_back", "wait"}
 
 
 @pytest.mark.slow
 def test_denied_and_swapped_classes_agree_with_the_model(monkeypatch):
-    done = run_several_classes(range(6), monkeypatch)
+    done = run_histories(SeveralClasses, range(6), monkeypatch)
     assert done.keys() >= {*SeveralClasses.OPERATIONS, "clash"} - {"wait"}
 
 
 @pytest.mark.prove
 @pytest.mark.parametrize("first_seed", range(12, 212, 50))
 def test_more_histories(monkeypatch, first_seed):
-    run_histories(range(first_seed, first_seed + 50), monkeypatch)
-    run_several_classes(range(first_seed, first_seed + 15), monkeypatch)
+    run_histories(Term, range(first_seed, first_seed + 50), monkeypatch)
+    run_histories(SeveralClasses, range(first_seed, first_seed + 15), monkeypatch)

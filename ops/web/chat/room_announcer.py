@@ -24,9 +24,8 @@ from nodes.process.logs import logger
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.sign_in_codes import web_directory
 from ops.text.amendments import summarize_meetings
-from ops.text.dates import dates_in_words
+from ops.text.dates import booked_times_in_words, dates_in_words
 from ops.text.events import request_event_key
-from ops.text.placements import booked_times_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import LANGUAGES, Translations, get_translations
 from ops.web.chat.program_schedule import format_rooms_with_building

@@ -7,9 +7,8 @@ from typing import Any, Final
 
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
-from ops.text.dates import date_range_in_words, meeting_in_words, timestamp_in_words
+from ops.text.dates import booked_times_in_words, date_range_in_words, meeting_in_words, timestamp_in_words
 from ops.text.effects import effect_sentences, meeting_changes_in_words
-from ops.text.placements import booked_times_in_words
 from ops.text.reasons import translated_reason
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
@@ -49,13 +48,13 @@ def describe_notice(
         lines += _describe_change(notice.change, now, translate, is_personal=is_personal)
     else:
         lines.append(translate("mail.where", rooms=rooms))
-    if is_replacement:
-        when, rooms = _times_and_rooms(before, now, translate)
-        lines.append(translate("mail.what.replaced", when=when, rooms=rooms))
     if notice.kind == notices.APPROVED and after.revision_seqs:
         change = BookingStep(after.at(after.confirmed_seq), after)
         lines += _describe_change(change, now, translate, is_personal=is_personal)
-    if not is_replacement:
+    if is_replacement:
+        when, rooms = _times_and_rooms(before, now, translate)
+        lines.append(translate("mail.what.replaced", when=when, rooms=rooms))
+    else:
         lines += _describe_cause(history, notice, translate, is_personal=is_personal)
     if notice.kind == notices.REQUESTED:
         lines += _describe_request(after, translate)

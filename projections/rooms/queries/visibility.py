@@ -119,7 +119,7 @@ def has_reason_for_lecturer(history: RequestHistory, step: BookingStep, account:
 def _was_taught_by(step: BookingStep, account: str) -> bool:
     effect = step.effect()
     old = effect.old_requirements
-    # An added meeting counts for whoever had it before any handover in the same step.
+    # If the step also changes instructors, its added meetings count as those of the previous ones.
     carried = carry_instructors(old, effect.requirements, effect.calendar)
     for requirements, groups in ((old, effect.removed), (old, effect.moved), (carried, effect.added)):
         if any(group.when.times.overlaps(taught_meetings(requirements, account)) for group in groups):
