@@ -23,7 +23,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
-from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS
+from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANSWERS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
 
 SNAPSHOT_DIGESTS = {
@@ -86,6 +86,15 @@ def test_stored_event_has_its_title_in_place_of_its_program() -> None:
     history = restored_history("rooms-events")
     [event] = history.bookings_with_id("farewell")
     assert (history.programs[1, event.program_id], event.program, event.name) == ("(events)", "Farewell", "Farewell")
+
+
+def test_stored_exam_has_one_headcount_for_its_rooms() -> None:
+    [exam] = restored_history("rooms-exams").bookings_with_id("final")
+    assert exam.requirements.headcount == 45
+
+
+def test_stored_table_has_unused_and_empty_columns() -> None:
+    assert UNUSED_ANSWERS in restored_history("rooms-exams").directory.import_answers
 
 
 def test_stored_snapshots_have_the_classes_and_the_feed_of_an_instructor() -> None:
