@@ -9,9 +9,8 @@ import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from enum import EnumType
-from importlib import import_module
 from pathlib import Path
-from pkgutil import resolve_name, walk_packages
+from pkgutil import resolve_name
 from tempfile import TemporaryDirectory
 from types import FunctionType, MethodType
 from unittest.mock import patch
@@ -30,35 +29,26 @@ from ops.web.requester_routes import RequesterRoutes
 from ops.web.security_middleware import API_PATH
 
 RELEASED = Path(__file__).with_name("released")
-PUBLIC_PACKAGES = ("es", "projections", "nodes.chat", "nodes.rooms.clients")
-INTERNAL_MARK = re.compile(r"\bInternal[.:]|\bThis module is internal\b")
+REPOSITORY = Path(__file__).parents[2]
+EXAMPLE_IMPORT = re.compile(r"^ *(from (?:es|projections|nodes|ops)\b[\w.]* import (?:\([^)]*\)|.*))", re.MULTILINE)
 
 
 def read_released(name: str) -> list[str]:
     return (RELEASED / f"{name}.txt").read_text(encoding="utf-8").splitlines()
 
 
-def public_modules() -> Iterator[str]:
-    for package in PUBLIC_PACKAGES:
-        for module in walk_packages(import_module(package).__path__, f"{package}."):
-            is_hidden = re.search(r"\.(_|compat\b)", module.name)
-            if not is_hidden and not INTERNAL_MARK.search(import_module(module.name).__doc__ or ""):
-                yield module.name
-
-
-def public_names() -> Iterator[str]:
-    """Yield what `aulario` exports, what the public modules define, and what the manual's examples import."""
+def public_names(root: Path = REPOSITORY) -> Iterator[str]:
+    """Yield what `aulario` exports and what the manual's examples import, with the members of their classes."""
     paths = [f"aulario:{name}" for name in aulario.__all__]
-    for module in public_modules():
-        source = Path(import_module(module).__file__).read_text(encoding="utf-8")
-        paths += [f"{module}:{name}" for name in _defined_names(ast.parse(source).body)]
-    for file in sorted((*Path("docs").rglob("*.md"), *Path("docs").rglob("*.py"))):
-        for module, names in re.findall(r"^from (nodes[\w.]+) import ([\w, ]+)$", file.read_text("utf-8"), re.M):
-            paths += [f"{module}:{name}" for name in names.split(", ")]
+    for file in sorted((*root.glob("README.md"), *root.glob("docs/**/*.md"), *root.glob("docs/**/*.py"))):
+        for line in EXAMPLE_IMPORT.findall(file.read_text(encoding="utf-8")):
+            [statement] = ast.parse(line).body
+            names = [alias.name for alias in statement.names]
+            __import__(statement.module, fromlist=names)  # a name may be a submodule that is not loaded yet
+            paths += [f"{statement.module}:{name}" for name in names]
     for path in paths:
         yield _with_signature(path)
-        module = path.partition(":")[0]
-        if inspect.isclass(cls := resolve_name(path)) and module in (cls.__module__, "aulario"):
+        if inspect.isclass(cls := resolve_name(path)):
             yield from (_with_signature(f"{path}.{member}") for member in _class_members(cls))
 
 

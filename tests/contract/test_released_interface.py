@@ -41,7 +41,18 @@ def test_next_release_records_the_python_interface() -> None:
     assert [line for line in lines if "(" in line and not _accepts_released_arguments(line)] == []
 
 
+@pytest.mark.slow
+def test_name_outside_aulario_is_recorded_only_if_an_example_imports_it(tmp_path: Path) -> None:
+    (tmp_path / "docs").mkdir()
+    example = "from pathlib import Path\nfrom es.name_validation import (\n    is_name as is_valid,\n)\n"
+    (tmp_path / "docs/page.md").write_text(f"```python\n{example}```\n")
+    paths = [line.partition("(")[0] for line in public_names(tmp_path) if not line.startswith("aulario:")]
+    assert paths == ["es.name_validation:is_name"]
+
+
 def _exists(path: str) -> bool:
+    module, _, name = path.partition(":")
+    __import__(module, fromlist=[name.partition(".")[0]])  # the name may be a submodule that is not loaded yet
     try:
         resolve_name(path)
     except AttributeError:
