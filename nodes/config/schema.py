@@ -368,7 +368,7 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "terms": ConfigKey(
         _check_terms,
         f"list of 1 to {TERMS_MAX} names",
-        "the terms that requests may name, with the exceptions below; must include `term`",
+        "the [terms that requests may name](#terms-that-take-requests); must include `term`",
     ),
     "security": ConfigKey(
         _choice_checker(*SECURITY),
@@ -382,7 +382,7 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
         _check_integer,
         "1 to the number of servers",
         "the primary [refuses requests](../operate/install.md#require-two-copies) unless this many servers can store "
-        "them; not with `[engine]`",
+        "them; must be 1 with `[engine]`",
     ),
     "workers": ConfigKey(
         _check_integer,
@@ -431,7 +431,7 @@ TIMING: Mapping[str, ConfigKey] = {
     ),
     "beacon_ms": _duration_key("interval between the primary's beacons (liveness messages); doubled while idle"),
     "lease_ms": _duration_key("how long a primary tries to hand over its role before it gives up and serves again"),
-    "stall_ms": _duration_key("if one disk write takes longer, the server goes silent so that another can take over"),
+    "stall_ms": _duration_key("if one disk write takes longer, the server stops responding, and another takes over"),
     "shrink_ms": _duration_key("how long a primary waits for a silent backup; a backup that exits is removed at once"),
     "grace_ms": _duration_key("how long a backup waits for a silent primary; a primary that exits is replaced at once"),
     "hb_interval_ms": _duration_key(
@@ -524,7 +524,7 @@ WEB: Mapping[str, ConfigKey] = {
         _check_people,
         "table of name = list of principals",
         "the principals that each signed-in user may act as. Unlisted users who sign in through a proxy can only "
-        'read; with `"*" = ["requester"]`, they can only ask for rooms',
+        'read. To make them lecturers instead, set `"*" = ["requester"]`',
     ),
     "public_timetable": ConfigKey(
         _check_flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
@@ -580,7 +580,8 @@ MAIL: Mapping[str, ConfigKey] = {
     "quiet_ms": ConfigKey(
         _check_mail_interval,
         f"1 to {MILLISECONDS_MAX}",
-        "notices wait until nothing has changed for this long, but at most ten times this long",
+        "notices are sent once nothing has changed for this long. If changes continue, notices are sent after ten "
+        "times this interval",
     ),
     "takeover_ms": ConfigKey(
         _check_mail_interval,

@@ -45,6 +45,13 @@ def let_a_proposal_expire(reader: Reader, arguments: str) -> None:
                 process.kill()
 
 
+def assert_output_matches(printed: str, example: Example) -> None:
+    """Compare an output with the manual, where a line with only "…" stands for one or more omitted lines."""
+    parts = normalized(example.output).split("\n…\n")
+    pattern = r"\n(?:.+\n)+".join(map(re.escape, parts))
+    assert re.fullmatch(pattern, normalized(printed)), f"{example.command} printed:\n{printed}"
+
+
 @pytest.mark.parametrize("page", PAGES)
 def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) -> None:
     text = (REPOSITORY / page).read_text(encoding="utf-8")
@@ -63,7 +70,7 @@ def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) 
                 reader.wait_ready()
             if page == "README.md" and example.command.startswith("aulario log tail"):
                 let_a_proposal_expire(reader, re.search("`aulario (request [^`]* --review)`", text)[1])
-            assert normalized(reader.type(example)) == normalized(example.output), f"{page}: {example.command}"
+            assert_output_matches(reader.type(example), example)
     finally:
         reader.stop()
 

@@ -197,7 +197,7 @@ _BASIC_FIELDS: Final = (
     Field("tambien", "also", FURTHER_NAMES, (), "further names of cross-listed sections that share the rooms"),
 )
 _ADDED_FIELDS: Final = (
-    Field("detalles", "details", DETAILS, (), "[details](#details) such as `title`, which never affect allocation"),
+    Field("detalles", "details", DETAILS, (), "[details](#details) such as `title` or `instructor`"),
     Field("serie", "skips_breaks", BOOL, False, "`true`: the meetings in `semanas` skip the term's breaks"),
     Field("hoy", "since", DATE, "", "your current date; in a running term, weekly meetings [begin then](#dates)"),
     Field("inicio", "term_start", DATE, "", "in a term without dates, the day from which you counted weeks"),

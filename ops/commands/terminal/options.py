@@ -86,7 +86,7 @@ parent_option = click.option("--parent", type=int, hidden=True, help="Exit when 
 columns_option = click.option(
     "--columns",
     metavar="NAMES",
-    help="The meaning of each column, in order. Use - to skip a column; any unknown name becomes a room label.",
+    help="The meaning of each column, in order. Use - to skip one. In a room list, an unknown name becomes a label.",
 )
 
 duration_option = click.option(

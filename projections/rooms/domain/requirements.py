@@ -72,7 +72,7 @@ class Requirements(NamedTuple):
     - `group`: distinguishes requests of one program, such as the sections of a course
     - `weeks`: the term weeks in which the meetings take place; 0 for all
     - `also`: the further names of cross-listed sections that share the rooms
-    - `details`: texts such as a title or an instructor, which never affect allocation
+    - `details`: texts such as a title or an instructor; only `headcount` affects allocation
     - `skips_breaks`: the request is a series although it names weeks or dates
     - `since`: the sender's current date. In a running term, a series without weeks or a first day begins then
     - `first`, `last`: the series' own first and last day

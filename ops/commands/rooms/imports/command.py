@@ -71,7 +71,7 @@ def import_file(
 ) -> None:
     """Request rooms for every row of FILE, a CSV file or spreadsheet.
 
-    The command previews the results and asks for confirmation. Sending a file again never books a row twice. If the
+    The command previews the results and asks for confirmation. An unchanged row is never booked twice. If the
     rows have hours, each section gets one room for all its hours. If such a row has changed since it was sent, only its
     changed values are applied, which never costs the section its room. Bookings and corrections made by hand stay,
     unless you pass --replace. Sections that have left the list are reported. Dates in the file, such as those of exams,
