@@ -32,6 +32,8 @@ from tests.process.running_cluster import wait_for
 from tests.unit.ops.command import aulario
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 NUMBERS = count()
 
 

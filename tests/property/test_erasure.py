@@ -22,6 +22,8 @@ from tests.unit.ops.erasure.campus import ErasureCampus, imported
 from tests.unit.ops.erasure.test_rewrite import rewrite
 from tests.unit.rooms.ruled_campus import TERM, on
 
+pytestmark = pytest.mark.slow
+
 NAMES = {
     "ana@example.edu": "Ana Zorbel",
     "gomez@example.edu": "Ana Zorbel Gómez",

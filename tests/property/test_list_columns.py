@@ -8,6 +8,8 @@ import pytest
 
 from tests.unit.imports.kept_tables import TableRegistrar
 
+pytestmark = pytest.mark.slow
+
 LISTS = {
     "no codes": "Asignatura,Cupo,Horario,Extra\nArte,30,Lunes 8-10,a\nArte,30,Lunes 8-10,a\nCine,20,Martes 8-10,b",
     "banner": "Subj,#,Title,Sec,Actual,Cap,Days,Time,Status,Room,XListings,Extra\n"

@@ -12,6 +12,8 @@ import pytest
 from ops.errors import INTEGRITY
 from tests.prove import pytest_proof
 
+pytestmark = pytest.mark.slow
+
 TESTS = """import pytest
 @pytest.mark.parametrize("name", ["good", "a bad one"])
 def test_it(name): assert name == "good", "a long reason " * 10 + "ends here"

@@ -126,12 +126,14 @@ def run_one_operation(operations):
     operations.campus.wait(0)  # until the backup has caught up
 
 
+@pytest.mark.slow
 @pytest.mark.summary
 def test_those_operations_include_every_kind_of_event_amendment_and_failure(check_history):
     seen = {name for seed in SEEDS + LONG_SEEDS for name in check_history(seed).occurrences}
     assert REQUIRED - seen == set(), "these never happen; generate them, or choose other seeds"
 
 
+@pytest.mark.slow
 @pytest.mark.summary
 def test_every_field_of_every_event_and_saved_state_takes_two_values(check_history):
     constant = constant_fields([check_history(seed) for seed in SEEDS + LONG_SEEDS])

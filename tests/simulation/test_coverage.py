@@ -6,6 +6,8 @@ import re
 from collections import Counter
 from itertools import pairwise
 
+import pytest
+
 from es.replication.role_transitions import TRANSITIONS, Role
 from es.testing.fault_coverage import IMPOSSIBLE, KINDS, NEED_BOTH, NOT_COVERED, PAIRS, POSSIBLE, FaultCoverage
 from es.testing.fault_injector import AFTERMATH_US, GONE
@@ -17,6 +19,7 @@ TRANSITION = re.compile(r"[ab] (\w+) -> (\w+) in epoch \d+: (.*)")
 FAULT = re.compile(r" *(\d+)\.\d+ that was fault (\d+): (.*)")
 
 
+@pytest.mark.slow
 def test_covering_schedules_reach_every_transition_and_fault_kind() -> None:
     coverage = sum((run_schedule(schedule).coverage for schedule in COVERING), NOT_COVERED)
     missed = coverage.uncovered_items()
@@ -49,6 +52,7 @@ def test_faults_in_close_succession_are_counted_as_pairs() -> None:
     assert coverage.pairs.keys() <= set(PAIRS)
 
 
+@pytest.mark.slow
 def test_traced_role_changes_follow_the_transition_table() -> None:
     for seed in range(4):
         trace: list[str] = []

@@ -25,11 +25,13 @@ REQUIRES_ONLY_ITSELF = property(lambda leading: {leading.node.me})
 IGNORES_CONFIRMATIONS = property(lambda replica: 1, lambda replica, seq: None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 9))
 def test_no_request_is_lost_or_duplicated_with_an_external_log(seed: int) -> None:
     assert run(seed).load.commands > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_servers_restore_batches_that_the_engine_lost(seed: int) -> None:
     assert run_forgetful(seed).load.commands > 0

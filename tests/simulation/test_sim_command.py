@@ -18,6 +18,8 @@ from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.suite import LOADS, SEEDS_PER_TASK, SeededSchedule
 from tests.simulation.known_schedules import FOUND_AT
 
+pytestmark = pytest.mark.slow
+
 REPOSITORY = Path(__file__).parents[2]
 
 
@@ -32,7 +34,6 @@ def outcome(result: Result) -> dict[str, Any]:
     return report
 
 
-@pytest.mark.slow
 def test_passing_run_reports_its_commands_faults_and_coverage() -> None:
     result = sim("--seeds", "3", "-o", "json")
     report = outcome(result)
@@ -66,7 +67,6 @@ def test_coverage_is_refused_where_it_is_not_collected() -> None:
     assert "--coverage cannot be combined" in result.stderr
 
 
-@pytest.mark.slow
 def test_text_output_lists_uncovered_pairs_and_ends_with_no_violation() -> None:
     result = sim("--seeds", "2", "--coverage")
     assert result.exit_code == 0
@@ -77,7 +77,6 @@ def test_text_output_lists_uncovered_pairs_and_ends_with_no_violation() -> None:
     assert result.stderr == ""
 
 
-@pytest.mark.slow
 def test_failing_directed_schedule_is_printed_with_its_script() -> None:
     result = sim("--seeds", "0", "--mutant", "late promise")
     assert result.exit_code == 1
@@ -97,7 +96,6 @@ def test_mutants_are_listed_with_the_schedules_that_detect_them() -> None:
     assert "no epoch fence" in row["directed"]
 
 
-@pytest.mark.slow
 def test_sim_exits_with_1_if_a_mutant_is_not_detected() -> None:
     arguments = ("--mutants", "--mutant", "mobile lab counted twice", "--seeds", "0")
     result = sim(*arguments)
@@ -133,7 +131,6 @@ def test_seed_cannot_be_combined_with_a_seed_range(option: tuple[str, str]) -> N
     assert "cannot be combined with --seeds or --first" in result.stderr
 
 
-@pytest.mark.slow
 def test_running_the_module_equals_running_the_command() -> None:
     arguments = ("--load", "ledger", "--seed", "3", "--jobs", "1", "--trace")
     process = subprocess.run(

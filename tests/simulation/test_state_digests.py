@@ -16,6 +16,8 @@ from es.replication.data_node import DataNode
 from ops.lab.sim.suite import CHAT, ROOMS, TERMS, SeededSchedule, run_schedule
 from tests.simulation import engine_cluster
 
+pytestmark = pytest.mark.slow
+
 INTERVAL_US = 100_000
 
 SCHEDULES = {

@@ -20,8 +20,9 @@ from ops.lists.files.xlsx_truncation import truncate_sheets
 from ops.lists.rooms import read_rooms
 from tests.unit.imports.files import workbook
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_long_text_file_takes_little_more_memory_than_its_text():
     data = ("Room;Seats\n" + "Salón;30\n" * 200_000).encode("cp1252")
     tracemalloc.start()

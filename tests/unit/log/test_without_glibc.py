@@ -14,6 +14,8 @@ from es.log.lmdb_log import LmdbLog
 from es.log.verify import PROGRESS_BATCHES, verify_in_child
 from tests.contract.chains import IDENTITY, chain
 
+pytestmark = pytest.mark.slow
+
 NOT_IMPLEMENTED = """
 import errno, os
 def fail(*_):

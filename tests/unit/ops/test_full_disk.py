@@ -13,6 +13,8 @@ import pytest
 
 from tests.unit.ops.command import aulario
 
+pytestmark = pytest.mark.slow
+
 FULL, READ_ONLY = "No space left on device", "Read-only file system"
 WRITING = (
     ("up", "--dir"),

@@ -12,6 +12,8 @@ from ops.commands.terminal import wrapping
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 OPTIONAL_PACKAGES = {
     "asyncio", "babel", "chardet", "cryptography", "icalendar", "jinja2", "markupsafe", "multiprocessing",
     "prometheus_client", "python_calamine", "rich", "starlette", "structlog", "uvicorn", "xlsxwriter",

@@ -28,6 +28,8 @@ from nodes.transport.listener import PEER_GONE, Listener, PeerSession, ReceivedM
 from nodes.transport.sockets import Socket
 from nodes.transport.tcp_inspection import UNKNOWN_ADDRESS, address_of
 
+pytestmark = pytest.mark.slow
+
 SERVER = principals.server("a")
 FACULTY = principals.faculty(3)
 OTHER = principals.faculty(4)
@@ -280,7 +282,6 @@ def test_unknown_key_is_logged_with_its_fingerprint_and_address(harness: Listene
     ]
 
 
-@pytest.mark.slow
 def test_a_slow_handshake_succeeds(harness: ListenerHarness) -> None:
     peer = harness.connect(FACULTY)
     disconnects = harness.track(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
@@ -371,7 +372,6 @@ def test_connection_closed_without_a_handshake_is_counted_as_left(harness: Liste
     assert [line["log_level"] for line in lines] == ["debug"], "commands leave like this once the primary has answered"
 
 
-@pytest.mark.slow
 def test_authenticated_peer_that_disconnects_is_not_counted_as_refused(
     short_handshake_timeout: None, harness: ListenerHarness
 ) -> None:
@@ -525,7 +525,6 @@ def test_sockets_must_reopen_only_when_the_servers_own_key_changes(harness: List
     harness.turn_until(lambda: harness.idle.must_reopen)
 
 
-@pytest.mark.slow
 def test_listener_without_a_working_authenticator_admits_no_peer(tmp_path: Path) -> None:
     harness = ListenerHarness(tmp_path, has_authenticator=False)
     peer = harness.connect(FACULTY)

@@ -142,6 +142,7 @@ def send_until_closed(attacker: tcp.socket, data: bytes) -> bool:
     return False
 
 
+@pytest.mark.slow
 def test_peer_under_backpressure_is_not_treated_as_hostile(make_harness: HarnessFactory) -> None:
     """The peer fills its libzmq queue and the kernel's buffers with messages of the maximum size."""
     harness = make_harness(security=False)
@@ -186,6 +187,7 @@ def test_message_with_too_many_parts_is_discarded_and_closes_its_connection(make
     assert harness.refusal_counts() == {rejection_log.OVERRUN: 1}
 
 
+@pytest.mark.slow
 def test_subscription_flood_is_disconnected_while_other_subscribers_continue(make_harness: HarnessFactory) -> None:
     """libzmq stores every subscription, and keeps reading them in a single call for as long as they arrive."""
     harness = make_harness(security=False)

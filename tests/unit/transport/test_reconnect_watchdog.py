@@ -94,6 +94,7 @@ def subscriber(tmp_path: Path, stack: ExitStack) -> Subscriber:
     return Subscriber(tmp_path, stack)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "response",
     [

@@ -40,6 +40,8 @@ from nodes.transport.sockets import Context, Socket
 from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.domain.catalog import default_catalog
 
+pytestmark = pytest.mark.slow
+
 
 class PortBlocker:
     """Takes a port between a process's closing and rebinding it, and holds it for `attempts` bind attempts."""
@@ -172,7 +174,6 @@ def turn_until(running: RunningProcess, condition: Callable[[], object]) -> None
     raise AssertionError("the condition was not met within 100 turns")
 
 
-@pytest.mark.slow
 def test_reopening_waits_for_a_temporarily_occupied_port(
     running: RunningProcess, block_port: Callable[..., PortBlocker]
 ) -> None:

@@ -76,6 +76,7 @@ def pool() -> Iterator[SocketPool]:
     pool.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bind", BINDERS, ids=lambda bind: str(bind.__name__))
 def test_binding_a_port_in_use_raises_an_error_that_names_it(pool: SocketPool, bind: Maker) -> None:
     endpoint = sockets.bound_endpoint(pool.make(bind))
@@ -127,6 +128,7 @@ def test_dealer_queues_nothing_while_its_server_is_down(pool: SocketPool) -> Non
             dealer.send(b"x")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make", CONNECTORS, ids=lambda make: str(make.__name__))
 def test_unanswered_connection_attempt_is_retried(make: Maker) -> None:
     """A full accept queue makes the kernel drop connection attempts, as a cut link would."""

@@ -200,6 +200,7 @@ def test_an_application_without_snapshots_has_no_digests(missing: str) -> None:
     assert (primary.digests._job, primary.turn(), primary.digests.status) == (None, [], None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", [{"cluster_id": "other"}, {"node": "a"}, {"node": "z"}])
 def test_digests_from_unconfigured_peers_are_ignored(primary: Primary, change: dict[str, str]) -> None:
     primary.reach_point()

@@ -10,6 +10,8 @@ import pytest
 from nodes.replication.replaced_states import ReplacedStateCollector
 from tests.unit.replication.test_application_failures import BUGS, accept, note, notes_of, primary, submit
 
+pytestmark = pytest.mark.slow
+
 
 def depose(driver):
     submit(driver, "w", accept(note()))

@@ -141,6 +141,7 @@ def test_damaged_snapshot_is_rejected_or_restores_the_same_state(log: LmdbLog, f
         assert rejected_count > 300
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "why"),
     [

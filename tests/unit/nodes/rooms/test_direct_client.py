@@ -146,6 +146,7 @@ def test_request_fails_early_after_the_servers_have_stopped(servers, client):
     assert (answer.status, answer.code) == ("UNAVAILABLE", NOT_REACHED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_connected", [False, True])
 def test_pause_of_the_client_is_not_taken_for_stopped_servers(servers, client, is_connected):
     primary, answers = servers[0], []

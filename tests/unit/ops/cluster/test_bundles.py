@@ -18,6 +18,8 @@ from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
 from tests.unit.ops.command import aulario
 
+pytestmark = pytest.mark.slow
+
 A, B, WITNESS = (f"--machine={name}=127.0.0.{number}" for name, number in (("a", 11), ("b", 12), ("witness", 13)))
 FORMAT_1 = Path(__file__).with_name("format-1.bundle")
 """The witness's bundle of a cluster that never ran."""
@@ -126,7 +128,6 @@ def test_a_directory_with_data_is_refused(home):
     assert_refused(home, ["join", "a.bundle", "--dir", "b"], "already has data")
 
 
-@pytest.mark.slow
 def test_a_join_that_fails_halfway_leaves_nothing(home):
     (home / "empty").mkdir()
     before = files_in(home)
@@ -151,7 +152,6 @@ def test_a_bundle_in_format_2_gives_each_witness_the_generation_and_its_own_id(t
     assert challenges[0].witness_id != challenges[1].witness_id
 
 
-@pytest.mark.slow
 def test_a_bundle_in_format_3_passes_on_the_secrets_of_openid_connect(tmp_path):
     run(tmp_path, "join", FORMAT_1.with_name("format-3.bundle"), "--dir", "b")
     run(tmp_path, "replace-machine", "a", "--dir", "b")
@@ -194,7 +194,6 @@ def test_a_nats_cluster_has_no_witness_bundle(tmp_path):
     assert (config.witness.data.exists(), config.faculty(1).data.exists()) == (False, True)
 
 
-@pytest.mark.slow
 def test_a_replacement_changes_exactly_the_lost_machines_keys_everywhere(home):
     run(home, "keys", "new", "operator:visitor", "--dir", "b")
     [visitor] = (home / "b/keys/allowed").glob("operator-visitor.*")
@@ -210,7 +209,6 @@ def test_a_replacement_changes_exactly_the_lost_machines_keys_everywhere(home):
         assert allowed_in(home / name) == kept | set(secrets_in(home / "new").values())
 
 
-@pytest.mark.slow
 def test_only_the_latest_keys_file_is_accepted(home):
     run(home, "replace-machine", "b", "--dir", "a")
     (home / "b.keys").rename(home / "first.keys")

@@ -34,6 +34,8 @@ from ops.config.directory import (
 from ops.config.web_address import web_port as page_port
 from tests.unit.ops.command import REPOSITORY, aulario
 
+pytestmark = pytest.mark.slow
+
 
 def identities(directory: Path) -> list[Member]:
     return [log_identity(directory / f"server-{name}") for name in "ab"]
@@ -356,7 +358,6 @@ def test_data_without_configuration_file_is_not_reinitialized(tmp_path: Path) ->
     assert aulario("init", "--dir", tmp_path).returncode == 0
 
 
-@pytest.mark.slow
 def test_dir_and_config_are_exclusive_and_override_the_environment(tmp_path: Path) -> None:
     aulario("init", "--dir", tmp_path, "--faculties", 1)
     (tmp_path / "other.toml").write_text("")
@@ -376,7 +377,6 @@ def test_dir_and_config_are_exclusive_and_override_the_environment(tmp_path: Pat
     assert "'--dir': the path must not be empty" in missing_directory.stderr
 
 
-@pytest.mark.slow
 def test_config_variable_selects_the_cluster_for_every_command(tmp_path: Path, history: Path) -> None:
     environ = {"AULARIO_CONFIG": str(history / "aulario.toml")}
     for command, expected in (
@@ -388,7 +388,6 @@ def test_config_variable_selects_the_cluster_for_every_command(tmp_path: Path, h
         assert expected in process.stdout + process.stderr, command
 
 
-@pytest.mark.slow
 def test_concurrent_init_commands_create_one_cluster(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "ops.cli", "init", "--dir", str(tmp_path / "c")]
     processes = [subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) for _ in range(4)]

@@ -24,6 +24,8 @@ from ops.commands.terminal.exit_codes import run_and_exit
 from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 
 def aulario(*arguments: str | Path, answer: str | None = None) -> Result:
     """Run a command in this process."""
@@ -383,7 +385,6 @@ def test_new_key_for_unconfigured_principal_prints_a_note(cluster: Path, princip
     assert result.stderr == (f"note: {principal} does not appear in this configuration\n" if is_unconfigured else "")
 
 
-@pytest.mark.slow
 def test_up_refuses_to_start_with_a_revoked_faculty_key(cluster: Path) -> None:
     """The cluster could never become ready, so `up` prints the remedy at once."""
     keys(cluster, "revoke", "faculty:1")
@@ -402,7 +403,6 @@ def test_request_to_a_faculty_with_a_revoked_key_is_not_sent(cluster: Path) -> N
     assert "the request was not sent" in result.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["new", "allow", "revoke", "rotate"])
 def test_key_change_is_reported_on_stderr_if_stdout_is_full(cluster: Path, tmp_path: Path, verb: str) -> None:
     public = new_keys(faculty(2), "2001-01-01T00:00:00Z").public

@@ -26,6 +26,8 @@ from projections.rooms.queries.explanations import build_explanation
 from projections.rooms.queries.shortfalls import RemedyKind, shortfall_of
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 NEW_YEAR_WEEK = [date(2026, 12, 27) + timedelta(days) for days in range(7)]
 """Every weekday, in two years."""
 
@@ -97,7 +99,6 @@ def test_the_dashboard_link_names_the_cluster_dashboard():
     assert urlsplit(DASHBOARD_URL).path == f"/d/{dashboard['uid']}"
 
 
-@pytest.mark.slow
 def test_traffic_grants_expires_and_releases_rooms_in_a_steady_state(tmp_path):
     today = NEW_YEAR_WEEK[0]
     cluster = InProcessCluster(tmp_path, today)

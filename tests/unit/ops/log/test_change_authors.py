@@ -48,6 +48,7 @@ def changes(log, *options):
     return json_lines(result.stdout)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("corrections", "change", "author"),
     [
@@ -93,6 +94,7 @@ def test_row_describes_the_later_steps_too_and_the_table_names_their_authors(tmp
     assert f"changed_by_person berta, other authors carla, {OPERATOR}" in heading
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [("--all",), ("--person", "berta"), ("--room", "A1")])
 def test_single_step_is_not_mixed_with_later_ones(tmp_path, options):
     log, booked_seq, _ = log_with(

@@ -19,6 +19,8 @@ from ops.log.reader import open_log_readonly
 from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
 from tests.unit.ops.log.remote_host import move_to_another_machine
 
+pytestmark = pytest.mark.slow
+
 
 def damage(directory: Path) -> None:
     data = directory / "data.mdb"
@@ -46,7 +48,6 @@ def test_csv_export_matches_json_export(history: Path) -> None:
     assert [(row["seq"], row["type"]) for row in rows] == [(str(event["seq"]), event["type"]) for event in events]
 
 
-@pytest.mark.slow
 def test_tail_and_show_select_from_the_exported_events(history: Path) -> None:
     events = json_lines(aulario("log", "export", history / "server-a").stdout)
     assert json_lines(aulario("log", "tail", history / "server-a", "-n", 2, "-o", "json").stdout) == events[-2:]
@@ -76,7 +77,6 @@ def test_verify_exits_4_for_a_damaged_or_missing_log(history: Path) -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [
@@ -95,7 +95,6 @@ def test_permission_denied_on_a_log_is_a_usage_error(history: Path, words: tuple
     assert "Traceback" not in refused.stderr
 
 
-@pytest.mark.slow
 def test_unreadable_log_suggests_other_logs_and_does_not_hide_damage(history: Path) -> None:
     forbidden = history / "server-a" / "data.mdb"
     forbidden.chmod(0)
@@ -111,7 +110,6 @@ def test_unreadable_log_suggests_other_logs_and_does_not_hide_damage(history: Pa
     assert f"{forbidden}: Permission denied" in audit.stderr
 
 
-@pytest.mark.slow
 def test_truncated_log_makes_every_command_exit_4_with_one_line(history: Path) -> None:
     with (history / "server-a" / "data.mdb").open("r+b") as data:
         data.truncate(20_000)
@@ -205,7 +203,6 @@ def one_machine(history: Path) -> Path:
     return history
 
 
-@pytest.mark.slow
 def test_audit_checks_only_local_logs_in_a_multi_host_cluster(one_machine: Path) -> None:
     audit = aulario("audit", "check", "--dir", one_machine)
     cause = "there is no web, operator or faculty key here with which to ask the primary"
@@ -252,7 +249,6 @@ def _moved(directory: Path, *servers: str) -> None:
         toml.write_text(toml.read_text().replace(server.requests, f"tcp://192.0.2.{number}:5555"))
 
 
-@pytest.mark.slow
 def test_unused_local_directory_of_a_remote_server_is_not_treated_as_its_log(history: Path) -> None:
     _moved(history, "b")
     message = "server b never ran here: its log is on 192.0.2.7"
@@ -272,7 +268,6 @@ def test_unused_local_directory_of_a_remote_server_is_not_treated_as_its_log(his
     )
 
 
-@pytest.mark.slow
 def test_commands_exit_3_if_no_server_ever_ran_locally(history: Path) -> None:
     _moved(history, "a", "b")
     audit = aulario("audit", "check", "--dir", history)
@@ -322,7 +317,6 @@ def checked_against(history: Path, *results: dict[str, Any]) -> tuple[int, dict[
     return process.returncode, findings, process.stdout
 
 
-@pytest.mark.slow
 def test_audit_checks_receipts_against_the_logs(history: Path, accepted: dict[str, Any]) -> None:
     unknown = {"transaction_id": "another", "status": "UNKNOWN"}
     code, findings, output = checked_against(history, accepted, unknown)
@@ -336,7 +330,6 @@ def test_audit_checks_receipts_against_the_logs(history: Path, accepted: dict[st
     assert output.endswith(f"checked, 0 other results skipped, 1 violation\n  {violation}\n")
 
 
-@pytest.mark.slow
 def test_receipt_beyond_the_local_logs_is_unchecked_if_a_log_is_remote(
     one_machine: Path, accepted: dict[str, Any]
 ) -> None:
@@ -348,7 +341,6 @@ def test_receipt_beyond_the_local_logs_is_unchecked_if_a_log_is_remote(
     assert "1 receipt lies beyond the logs that are here: not checked\n" in output
 
 
-@pytest.mark.slow
 def test_receipt_beyond_every_log_is_a_violation(history: Path, accepted: dict[str, Any]) -> None:
     shorten(history / "server-b")
     code, findings, output = checked_against(history, accepted)
@@ -364,7 +356,6 @@ def test_receipt_beyond_every_log_is_a_violation(history: Path, accepted: dict[s
     assert f"no log is committed beyond seq {findings['compared_to_seq']}" in violation
 
 
-@pytest.mark.slow
 def test_events_stored_by_every_server_count_as_committed_after_a_crash(
     history: Path, accepted: dict[str, Any]
 ) -> None:
@@ -389,7 +380,6 @@ def test_events_stored_by_every_server_count_as_committed_after_a_crash(
     assert checked_against(history, accepted)[0] == 4
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "code"), [("DENIED", "LABS_EXHAUSTED"), ("CANCELED", "ACK_TIMEOUT"), ("CANCELED", "RELEASED")]
 )
@@ -401,7 +391,6 @@ def test_refusal_of_a_confirmed_transaction_is_a_violation(history: Path, status
     assert f"a client saw transaction t1 of faculty 1 {status}; it is confirmed" in violation
 
 
-@pytest.mark.slow
 def test_audit_accepts_a_released_status_for_a_transaction_that_was_released(history: Path) -> None:
     with open_log_readonly(history / "server-a") as log:
         entries = [entry for batch in log.batches() for entry in batch.entries]
@@ -476,7 +465,6 @@ def test_audit_of_a_damaged_log_names_the_intact_logs(history: Path) -> None:
     assert f"intact: {history / 'server-b'}" in process.stderr
 
 
-@pytest.mark.slow
 def test_rebuild_sets_a_damaged_log_aside_and_begins_an_empty_one(history: Path) -> None:
     config = config_in_force(history)
     assert rebuild(config, config.server("a")) is None

@@ -18,6 +18,7 @@ def last_entry(data_dir):
         return log.batch_at(log.head().seq).entries[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["tail {} -n 3", "show {} 2", "show {} 2 4", "export {}", "verify {}"])
 def test_command_reads_the_longest_log(history, tmp_path_factory, command):
     shorten(history / "server-a")

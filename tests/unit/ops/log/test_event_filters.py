@@ -31,6 +31,8 @@ from tests.unit.ops.command import aulario, json_lines
 from tests.unit.ops.log.test_replay_command import C1, RELEASED_SEQ, SWAPPED_SEQ, store, timetable
 from tests.unit.rooms.directory.office import Office
 
+pytestmark = pytest.mark.slow
+
 ALL_TYPES = {*events.TYPES, *(name for name, _ in kernel.TYPES)}
 IMPERSONAL_TYPES = {
     "CatalogAdopted",
@@ -160,7 +162,6 @@ def test_unknown_meaning_is_shown_as_it_was_sent(tmp_path):
     assert rows[-1]["what"].endswith("Type: Workshop (studio)")
 
 
-@pytest.mark.slow
 def test_spreadsheet_has_the_readable_rows(log):
     command = [sys.executable, "-m", "ops", "log", "export", log, "--person", "carla", "-o", "xlsx"]
     with ZipFile(BytesIO(subprocess.check_output(command))) as workbook:
@@ -175,7 +176,6 @@ def test_unknown_name_is_refused(log, option):
     assert "4711" in result.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--readable",)])
 def test_follow_filters_new_events(tmp_path, options):
     batches = timetable().batches

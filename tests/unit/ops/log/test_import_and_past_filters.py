@@ -20,6 +20,8 @@ from tests.unit.ops.web.rooms.test_log_filters import listed_events
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def site(tmp_path):

@@ -20,6 +20,8 @@ from projections.rooms.history.store import RequestHistory
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
 
+pytestmark = pytest.mark.slow
+
 
 def book_sections(count, rooms="A-{}"):
     campus = Campus(*[40] * count, name=rooms)

@@ -78,6 +78,7 @@ def test_backup_of_a_log_that_may_be_outdated_keeps_the_previous_time(cluster, b
     assert read_backup_time(target / "log") == august_us(10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

@@ -14,6 +14,8 @@ from tests.unit.ops.command import aulario
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 OPERATOR = "operator:ana"
 DATES = {
     "old": ("2030-01-14", "2030-05-10"),

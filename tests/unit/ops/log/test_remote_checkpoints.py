@@ -13,6 +13,8 @@ from tests.unit.ops.command import aulario
 from tests.unit.ops.log.remote_host import move_to_another_machine
 from tests.unit.ops.log.test_verify import batches_of, keep, signed
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def audit(history):
@@ -30,7 +32,6 @@ def audit(history):
     return run
 
 
-@pytest.mark.slow
 def test_logs_are_equal_up_to_the_other_servers_checkpoint(history, audit):
     batch = batches_of(history / "server-a")[-2]
     seq = batch.last_seq
@@ -59,7 +60,6 @@ def test_log_that_is_behind_is_not_reported_as_equal(history, audit):
     assert "has signed seq 1000" in lines[0]
 
 
-@pytest.mark.slow
 def test_uncommitted_events_of_a_replaced_primary_are_no_violation(history, audit):
     uncommitted = batches_of(history / "server-a")[-1]
     code, lines, _ = audit(uncommitted, hash=bytes(32))

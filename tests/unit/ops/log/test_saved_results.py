@@ -23,6 +23,8 @@ from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 NOT_IN_THE_LOG = {"copias", "reason", "elapsed_ms", "tipo"}
 """Fields that the log cannot confirm. `tipo` only selects how a line is parsed."""
 
@@ -157,7 +159,6 @@ def test_refusal_without_a_receipt_is_matched_by_transaction_id(results: SavedRe
     assert results.check(forged, not_here=("server-b",))["ok"], "the log that is elsewhere may have it"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["accepted", "closed"])
 def test_acceptance_or_closing_without_a_receipt_is_a_usage_error(results: SavedResults, name: str) -> None:
     results.check()

@@ -29,6 +29,8 @@ from ops.log.reader import open_log_readonly
 from tests.contract.chains import chain
 from tests.unit.ops.command import aulario
 
+pytestmark = pytest.mark.slow
+
 
 def batches_of(data: Path) -> list[Batch]:
     with open_log_readonly(data) as log:
@@ -121,7 +123,6 @@ def test_forged_log_is_unproven_if_keys_or_configuration_are_removed(history: Pa
     assert any(str(allowed) in note for note in report["notes"]) == (removed == "every key"), "a note gives the reason"
 
 
-@pytest.mark.slow
 def test_log_is_unproven_if_the_key_of_its_newest_checkpoint_was_removed(history: Path) -> None:
     batches = batches_of(history / "server-a")
     lines = save(history, signed(history, batches[0], "b"), signed(history, batches[-1]))
@@ -156,7 +157,6 @@ def test_valid_log_reports_the_signed_seq_and_the_signers(history: Path) -> None
     assert f"signed up to seq {last.last_seq}, 0 events after it; 3 checkpoints" in output
 
 
-@pytest.mark.slow
 def test_verify_locates_rewritten_events_between_two_checkpoints(history: Path) -> None:
     batches = batches_of(history / "server-a")
     own_history(history, signed(history, batches[0]))
@@ -284,7 +284,6 @@ def test_truncated_last_checkpoint_record_is_noted_without_failing_verification(
     assert "is torn at byte" in report["notes"][0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("content", [b"", b"foreign", b"\0" * 1_000], ids=["emptied", "short", "long"])
 @pytest.mark.parametrize("path", ["server-a/checkpoints", "server-a/heads/a", "server-b/heads/a", "witness/heads/a"])
 def test_damaged_checkpoint_file_is_reported_and_leaves_the_log_unproven(
@@ -316,7 +315,6 @@ def test_checkpoints_on_other_hosts_are_noted_as_not_local(history: Path) -> Non
     assert "the checkpoints kept by server b are not on this host" in verify(history)[1]["notes"]
 
 
-@pytest.mark.slow
 def test_output_of_log_checkpoint_works_with_verify_against(history: Path) -> None:
     batches = batches_of(history / "server-a")
     unsigned = aulario("log", "checkpoint", history / "server-a")
@@ -403,7 +401,6 @@ def test_saved_checkpoint_with_an_unknown_key_proves_nothing(history: Path) -> N
     assert aulario("log", "verify", history / "server-a", "--against", saved).stdout.startswith("NOT SHOWN: ")
 
 
-@pytest.mark.slow
 def test_a_saved_checkpoint_of_another_cluster_proves_nothing(history: Path) -> None:
     checkpoint = signed(history, batches_of(history / "server-a")[-1])
     keys = new_keys(principals.server("a"), "2026-01-31T12:00:00Z")

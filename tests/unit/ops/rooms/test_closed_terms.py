@@ -11,6 +11,8 @@ from projections.rooms.commands import CloseTerm
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, Campus
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):

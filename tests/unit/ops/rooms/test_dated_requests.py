@@ -12,6 +12,8 @@ from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.rooms.test_request import run as run_in_process
 
+pytestmark = pytest.mark.slow
+
 MONDAY = parse_meeting_times(["MO 08:00-10:00"])
 
 

@@ -23,6 +23,8 @@ from projections.rooms.queries.timetable import weekly_timetable
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.decisions.test_dates import FALL, MO_WE, TERM, TWO_WEEKS, Campus
 
+pytestmark = pytest.mark.slow
+
 ALGEBRA = "A-1, August 31 to October 7 and October 26 to December 16; A-2, October 12 and October 19"
 UNPLACED = "no room, October 14 and October 21"
 
@@ -127,7 +129,6 @@ def test_the_room_list_shows_one_date(run, when, expected):
     assert [(row["state"], row["program"]) for row in rows] == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
@@ -147,7 +148,6 @@ def test_room_week_command_shows_dates_closures_and_meetings_without_a_room(run)
     assert run("room", "week", "--program", "logic", "--term", TERM).stdout.endswith(f"Algebra: {UNPLACED}\n")
 
 
-@pytest.mark.slow
 def test_explain_and_the_log_give_dates_and_earlier_values(run, campus):
     algebra, botany = (run("explain", name).stdout for name in ("Algebra", "Botany"))
     assert "A-2 instead of A-1, October 12 and October 19: painting" in algebra

@@ -18,6 +18,8 @@ from tests.unit.ops.command import aulario, json_lines
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 MONDAY = parse_meeting_times(["MO 08:00-09:50"])
 
 

@@ -39,6 +39,8 @@ from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 IMPATIENT = {"AULARIO_TIMING_ANSWER_MS": "1200"}
 RECEIPT = Receipt(4, 19, "ab", 1)
 RELEASE, CLOSE = ReleaseRequest("t1", 3, "gotera"), CloseRequest("q1", "2025-2")
@@ -81,7 +83,6 @@ def ids(*options: object) -> list[str]:
     return [row["transaction_id"] for row in json_lines(process.stdout)]
 
 
-@pytest.mark.slow
 def test_allocations_come_from_the_longest_log(cluster: Path) -> None:
     at = ("--dir", cluster)
     assert ids(*at) == ["t3"]
@@ -102,7 +103,6 @@ def test_allocations_agree_in_csv_json_and_table(cluster: Path) -> None:
     assert "B01-C01\N{EN DASH}B01-C07" in table
 
 
-@pytest.mark.slow
 def test_program_requested_under_another_name_shows_both_names(cluster: Path, tmp_path: Path) -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
@@ -199,7 +199,6 @@ def test_damaged_log_is_an_integrity_error_that_suggests_the_intact_log(cluster_
     assert ids(cluster_copy / "server-b") == ["t3", "t4"]
 
 
-@pytest.mark.slow
 def test_note_names_the_log_that_was_read_and_its_last_seq(cluster_copy: Path) -> None:
     note_pattern = re.compile(r"from the log in (\S+), up to seq (\d+), [\d-]+ [\d:]+ UTC(.*)\n")
 
@@ -297,7 +296,6 @@ def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     assert asking._exit_code(unknown) == 3
 
 
-@pytest.mark.slow
 def test_request_is_reported_as_not_sent_when_no_server_runs(cluster: Path) -> None:
     release = ("release", "t3", "--faculty", 1, "--reason", "it's over", "--dir", cluster)
     process = aulario(*release, environ=IMPATIENT)
@@ -316,7 +314,6 @@ def test_request_is_reported_as_not_sent_when_no_server_runs(cluster: Path) -> N
     assert "again" not in reply
 
 
-@pytest.mark.slow
 def test_room_release_uses_the_term_of_its_transaction(cluster: Path) -> None:
     """The transaction is in 2026-1, while the configured term is 2025-2."""
     release = ("release", "t3", "--faculty", 1, "--room", "B01-C01", "--reason", "canceled", "-o", "json")
@@ -340,7 +337,6 @@ def unanswered_command(cluster: Path, *command: object) -> Iterator[subprocess.P
             process.communicate()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP], ids=["Ctrl-C", "SIGTERM", "SIGHUP"])
 @pytest.mark.parametrize(
     "command",
@@ -356,7 +352,6 @@ def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: 
     assert shlex.split(again) == ["aulario", *command, "--dir", str(cluster), "--as", "faculty:1"]
 
 
-@pytest.mark.slow
 def test_interrupted_term_close_prints_a_json_result(cluster: Path) -> None:
     with unanswered_command(cluster, "term", "close", "2026-1", "-o", "json") as process:
         process.send_signal(signal.SIGINT)

@@ -29,6 +29,8 @@ from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 ROWS = "Salón;Tipo;Cupo\n101;Aula;40\n102;Taller;24\n"
 
 
@@ -143,7 +145,6 @@ def open_term_in_terminal(cluster: Path, term: str, rows: str, answers: bytes) -
     return process
 
 
-@pytest.mark.slow
 def test_declining_the_prompt_cancels_term_open(history: Path) -> None:
     process = open_term_in_terminal(history, "2026-1", ROWS, b"n\n")
     assert (process.returncode, "Taller" in process.stdout) == (1, True)
@@ -151,7 +152,6 @@ def test_declining_the_prompt_cancels_term_open(history: Path) -> None:
     assert process.stderr.endswith("Error: canceled; nothing was changed\n")
 
 
-@pytest.mark.slow
 def test_replacing_allocated_sample_rooms_warns_before_the_prompt(history: Path) -> None:
     process = open_term_in_terminal(history, "2025-2", ROWS, b"n\n")
     prompt = (
@@ -160,7 +160,6 @@ def test_replacing_allocated_sample_rooms_warns_before_the_prompt(history: Path)
     assert process.stderr.startswith(prompt)
 
 
-@pytest.mark.slow
 def test_term_open_asks_whether_allocated_rooms_were_renamed(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
@@ -186,7 +185,6 @@ def xlsx_output(history: Path, *command: object, **environ: str) -> bytes:
     return subprocess.run(words, env=clean | environ, capture_output=True, check=True, timeout=WITHIN_S).stdout
 
 
-@pytest.mark.slow
 def test_room_list_exported_as_xlsx_can_be_reimported(history: Path) -> None:
     path = history / "rooms.csv"
     path.write_text(
@@ -201,7 +199,6 @@ def test_room_list_exported_as_xlsx_can_be_reimported(history: Path) -> None:
     assert list(map(str, reimported.rooms[-1].kept_for)) == ["Ingeniería", "Ciencias"]
 
 
-@pytest.mark.slow
 def test_tables_explanations_and_spreadsheets_have_one_time_zone_and_name_it(history: Path) -> None:
     santiago = {"AULARIO_TIME_ZONE": "America/Santiago", "TZ": "Asia/Tokyo"}
     for command in (("allocations", "--dir", history), ("explain", "t1", "--dir", history)):
@@ -216,7 +213,6 @@ def test_tables_explanations_and_spreadsheets_have_one_time_zone_and_name_it(his
     assert line["confirmed"] == 1_000_000, "JSON uses UTC"
 
 
-@pytest.mark.slow
 def test_log_given_by_path_uses_its_clusters_time_zone(history: Path) -> None:
     path = history / "aulario.toml"
     settings = [line for line in path.read_text().splitlines() if not line.startswith("time_zone")]
@@ -225,7 +221,6 @@ def test_log_given_by_path_uses_its_clusters_time_zone(history: Path) -> None:
     assert "time (America/Santiago)" in process.stdout and "1969-12-31 21:00:01.000" in process.stdout
 
 
-@pytest.mark.slow
 def test_times_are_dates_in_a_spreadsheet(history: Path) -> None:
     header, row = (
         CalamineWorkbook.from_filelike(BytesIO(xlsx_output(history, "allocations", TZ="America/Bogota")))

@@ -19,6 +19,8 @@ from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = "Cálculo; I, " + "ñ" * 60
 SUMMER_TIME = ("--from", "2026-03-04", "--to", "2026-04-30")
 """Clocks change in America on 8 March, and in Europe on the 29th."""
@@ -88,7 +90,6 @@ def test_meetings_in_a_calendar_keep_their_time_when_clocks_change(campus: Path)
     ]
 
 
-@pytest.mark.slow
 def test_calendar_merges_days_and_rooms_into_one_event_and_escapes_names(campus: Path) -> None:
     command = campus, "--program", PROGRAM, "-o", "ics"
     text = week(*command, *SUMMER_TIME).stdout

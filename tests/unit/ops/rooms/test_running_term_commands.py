@@ -16,6 +16,8 @@ from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, Campus, on
 
+pytestmark = pytest.mark.slow
+
 
 def book(campus, name, hours=MONDAY, term=TERM, **fields):
     requirements = Requirements(hours=hours, **fields)

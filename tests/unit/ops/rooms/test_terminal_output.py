@@ -25,6 +25,8 @@ from tests.pseudo_terminal import terminal
 from tests.unit.ops.command import aulario, aulario_in_terminal
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 ALGEBRA = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
 DENIED = "362546fd-a4ff-4dc8-89f4-c8e34292d80a"
 SYSTEMS = "74978b80-1c03-5261-874b-4fe6d9bd3aed"
@@ -91,7 +93,6 @@ def test_ambiguous_abbreviation_is_refused_with_the_candidates(cluster, command)
     assert refused.stderr.split()[-2:] == [ALGEBRA, DENIED]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("typed", "has_note"), [(SYSTEMS, False), ("74978b80", True)])
 def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
     assert aulario("init", "--dir", tmp_path, "--base-port", find_free_base_port()).returncode == 0

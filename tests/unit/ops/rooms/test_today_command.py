@@ -13,6 +13,8 @@ from tests.unit.ops.command import aulario, json_lines
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.decisions.test_dates import ANA, MO_WE, TERM, TWO_WEEKS, Campus
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def today(tmp_path_factory):

@@ -112,6 +112,7 @@ def test_table_too_wide_for_the_terminal_is_printed_vertically(columns: tuple[st
     assert [cell.strip() for _, cell in lines] == ["-" if value is None else str(value).strip() for value in values]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("output", ["table", "csv", "json"])
 def test_non_ascii_text_is_escaped_if_stdout_is_ascii(tmp_path: Path, history: Path, output: str) -> None:
     ascii_only = {"PYTHONIOENCODING": "ascii"}

@@ -20,6 +20,8 @@ from tests.process.running_cluster import WITHIN_S, wait_for
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.log.test_command import append
 
+pytestmark = pytest.mark.slow
+
 UNREACHABLE, INTEGRITY, READER_LEFT = 3, 4, 141
 FULL = "Error: the output was lost: stdout: No space left on device"
 CLOSED = "Error: the output was lost: stdout: Bad file descriptor"
@@ -34,13 +36,11 @@ def run_redirected(command: str, redirected: str, directory: Path) -> tuple[int,
     return process.returncode, (directory / "said").read_text().splitlines()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [*LISTS, "log show {}/server-a 1 2", "log tail {}/server-a -o csv", "--help"])
 def test_full_stdout_is_reported_with_exit_status_3(history: Path, command: str) -> None:
     assert run_redirected(command.format(history), ">/dev/full", history) == (UNREACHABLE, [FULL])
 
 
-@pytest.mark.slow
 def test_closed_stdout_is_reported_with_exit_status_3(history: Path) -> None:
     assert run_redirected("keys list", ">&-", history) == (UNREACHABLE, [CLOSED])
 
@@ -66,7 +66,6 @@ def test_broken_pipe_exits_141_silently(history: Path, command: str) -> None:
     assert (process.returncode, process.stderr) == (READER_LEFT, b"")
 
 
-@pytest.mark.slow
 def test_unwritable_stderr_does_not_change_the_exit_status(history: Path) -> None:
     for redirected, expected in ((">/dev/full 2>/dev/full", UNREACHABLE), ("2>/dev/full", 2), ("2>&-", 2)):
         command = "keys list" if expected == UNREACHABLE else "keys none"
@@ -79,7 +78,6 @@ def test_command_without_output_needs_no_stdout(history: Path) -> None:
     assert (code, stderr_lines[-1]) == (2, "Error: /nowhere: No such file or directory")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("redirected", [">/dev/full", ">&-", "| true"])
 def test_audit_verdict_reaches_stderr_when_stdout_is_lost(history: Path, redirected: str) -> None:
     with open_log_readonly(history / "server-a") as log:

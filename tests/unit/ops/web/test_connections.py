@@ -75,6 +75,7 @@ async def is_answered(reader):
     return (await reader.readuntil(b"\r\n\r\n")).startswith(b"HTTP/1.1 200")
 
 
+@pytest.mark.slow
 def test_oldest_idle_connections_make_room_and_busy_ones_stay(tls, monkeypatch):
     monkeypatch.setattr(connections, "CONNECTIONS_MAX", 4)
 

@@ -32,6 +32,8 @@ from tests.unit.rooms import ruled_campus
 from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
 
+pytestmark = pytest.mark.slow
+
 DETAILS = (("instructor", "Noether <i>"), ("title", "Rings"))
 
 
@@ -198,7 +200,6 @@ def test_cached_responses_are_refreshed_when_the_date_changes(campus, site, set_
     assert mentions_exam() == [False] * 6
 
 
-@pytest.mark.slow
 def test_date_queries_use_the_terms_that_contain_the_date(campus, site, set_clock):
     campus.set_dates("summer", "2027-04-05", "2027-05-28")
     campus.book("botany", term="summer", hours=parse_meeting_times(["MO 10:00-12:00"]), seats=15)
@@ -251,7 +252,6 @@ def test_log_and_chat_describe_cancellations_releases_and_unsatisfiable_rows(cam
     assert "no room of the term is suitable" in log and "Sistemas choir: denied and dismissed" in log
 
 
-@pytest.mark.slow
 def test_no_page_shows_weeks_beyond_the_term(campus, site):
     campus.book("late", hours=parse_meeting_times(["TU 08:00-10:00"]), since=TODAY, skips_breaks=True)
     campus.amend("algebra", FROM_TODAY, hours=parse_meeting_times(["MO 09:00-11:00"]))

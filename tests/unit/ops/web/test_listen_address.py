@@ -76,6 +76,7 @@ def test_the_user_header_is_accepted_only_from_the_proxy(directory):
     assert send(directory, "/sesion", headers).headers["Location"].startswith("/entrar")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "host", ["192.0.2.7", "192.0.2.7:8080", "[2001:db8::7]:8080", "localhost:8080", "rooms.example.edu:9680"]
 )

@@ -30,6 +30,7 @@ def exported(driver: Driver) -> AllocationsFromExport:
     return allocations
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(STEPS)
 def test_allocation_history_agrees_with_the_state(steps: list[Any]) -> None:

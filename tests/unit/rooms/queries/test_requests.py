@@ -24,6 +24,7 @@ from tests.unit.rooms.queries.test_room_status import history_of
 ALL = 10_000
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
 def test_request_lifecycles_agree_with_the_log(steps: list[Any]) -> None:

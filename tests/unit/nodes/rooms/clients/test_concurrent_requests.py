@@ -22,6 +22,8 @@ from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
 from projections.rooms.history.latency import FinalReply
 
+pytestmark = pytest.mark.slow
+
 Answer = Callable[[str, int], Res | None]
 """Returns a scripted faculty's reply to a transaction's n-th request, or None for no reply."""
 
@@ -106,7 +108,6 @@ def test_indefinite_result_is_retried_with_the_same_transaction_id(tmp_path: Pat
     assert [(reply.status, reply.attempts) for reply in replies] == [(status, ASKS_MAX)]
 
 
-@pytest.mark.slow
 def test_an_unanswered_request_is_resent_without_a_new_handshake(tmp_path: Path) -> None:
     replies, faculty = run_programs(tmp_path, lambda tx, n: Res(tx, "DENIED") if n > 1 else None, 1, 1, 100)
     assert [(reply.status, reply.attempts > 1) for reply in replies] == [("DENIED", True)]
@@ -124,7 +125,6 @@ def test_a_final_refusal_is_not_retried(tmp_path: Path, code: str) -> None:
     assert [(reply.code, reply.attempts) for reply in replies] == [(code, 1)]
 
 
-@pytest.mark.slow
 def test_a_request_lost_in_a_faculty_restart_is_resent(tmp_path: Path) -> None:
     config = single_host_config(tmp_path, cluster_id="c", faculties=1)
     config = replace(config, timing=replace(config.timing, answer_ms=100, retry_ms=50))

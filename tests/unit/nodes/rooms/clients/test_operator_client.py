@@ -26,6 +26,8 @@ from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
 from tests.unit.transport.guarded_listener import GuardedListener
 
+pytestmark = pytest.mark.slow
+
 RELEASE = ReleaseRequest("t1", 3, "gotera")
 CLOSE = CloseRequest("q1", "2025-2")
 RECEIPT = Receipt(2, 9, "ab" * 32, 2)
@@ -106,7 +108,6 @@ def test_backup_is_asked_again_without_waiting_for_an_unresponsive_server(contex
     assert reply.answer == CLOSED
 
 
-@pytest.mark.slow
 def test_server_that_always_takes_longer_than_a_round_is_heard(context: Context) -> None:
     with servers(delay_s=1.3 * ROUND_US / 1e6, a=[RELEASED]) as endpoints:
         reply = ask(context, endpoints, RELEASE, 10 * ROUND_US)
@@ -131,7 +132,6 @@ def test_a_final_refusal_is_returned_and_not_retried(context: Context, code: str
     assert reply.answer == refusal
 
 
-@pytest.mark.slow
 def test_refusal_is_returned_if_every_server_refuses_every_attempt(context: Context) -> None:
     with servers(a=[BACKUP], b=[BUSY]) as endpoints:
         reply = ask(context, endpoints, RELEASE, SHORT_US)
@@ -139,7 +139,6 @@ def test_refusal_is_returned_if_every_server_refuses_every_attempt(context: Cont
     assert reply.answer in (BACKUP, BUSY)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("non_answer", [None, RELEASED._replace(transaction_id="another's")], ids=str)
 def test_outcome_is_unknown_if_one_server_never_answers(context: Context, non_answer: Any) -> None:
     with servers(a=[BACKUP], b=[non_answer]) as endpoints:
@@ -147,7 +146,6 @@ def test_outcome_is_unknown_if_one_server_never_answers(context: Context, non_an
     assert isinstance(reply, NoReply)
 
 
-@pytest.mark.slow
 def test_no_attempt_is_sent_without_enough_time_for_an_answer(context: Context) -> None:
     """An unanswered last attempt would turn a definite refusal into an unknown outcome."""
     with servers(a=[BACKUP, None]) as endpoints:
@@ -156,7 +154,6 @@ def test_no_attempt_is_sent_without_enough_time_for_an_answer(context: Context) 
     assert reply.answer == BACKUP
 
 
-@pytest.mark.slow
 def test_outcome_is_unknown_if_a_single_attempt_went_unanswered(context: Context) -> None:
     """The unanswered attempt may have been executed, whatever later attempts return."""
     with servers(a=[BACKUP], b=[b"", BACKUP]) as endpoints:
@@ -164,7 +161,6 @@ def test_outcome_is_unknown_if_a_single_attempt_went_unanswered(context: Context
     assert isinstance(reply, NoReply)
 
 
-@pytest.mark.slow
 def test_server_that_was_never_reached_does_not_make_the_outcome_unknown(context: Context) -> None:
     with servers(a=[BACKUP]) as endpoints, tcp.create_server(("127.0.0.1", 0)) as silent_listener:
         silent_endpoint = f"tcp://127.0.0.1:{silent_listener.getsockname()[1]}"
@@ -173,7 +169,6 @@ def test_server_that_was_never_reached_does_not_make_the_outcome_unknown(context
     assert reply.answer == BACKUP
 
 
-@pytest.mark.slow
 def test_result_is_not_reached_if_no_server_completes_a_handshake(context: Context) -> None:
     with tcp.create_server(("127.0.0.1", 0)) as silent_listener:
         endpoints = {name: f"tcp://127.0.0.1:{silent_listener.getsockname()[1]}" for name in "ab"}
@@ -185,7 +180,6 @@ def test_result_is_not_reached_if_no_server_completes_a_handshake(context: Conte
     assert all(endpoint in reply.answer.reason for endpoint in endpoints.values())
 
 
-@pytest.mark.slow
 def test_closed_ports_are_reported_without_waiting_for_the_timeout(context: Context) -> None:
     with tcp.socket() as closed_port:
         closed_port.bind(("127.0.0.1", 0))
@@ -257,7 +251,6 @@ def test_key_refused_by_every_server_is_reported_before_the_timeout(context: Con
     assert reply.elapsed_us < LONG_US - 2 * ROUND_US, "the client must not wait for the timeout"
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_server_that_admits_the_key_is_retried_although_another_refuses_it(context: Context, tmp_path: Path) -> None:
     """Twenty retry rounds take longer than the client needs to detect the other server's refusal."""
@@ -270,7 +263,6 @@ def test_server_that_admits_the_key_is_retried_although_another_refuses_it(conte
     assert reply.answer == RELEASED
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_error_names_the_refusing_server_if_the_admitting_one_is_not_primary(context: Context, tmp_path: Path) -> None:
     with guarded_servers(tmp_path, "b", a=[RELEASED], b=[BACKUP]) as running_servers:
@@ -286,7 +278,6 @@ def test_error_names_the_refusing_server_if_the_admitting_one_is_not_primary(con
     )
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_key_refusal_is_reported_if_the_other_server_is_unreachable(context: Context, tmp_path: Path) -> None:
     """The client waits until the timeout, because the other server might come back and admit the key."""
@@ -315,7 +306,6 @@ def test_request_succeeds_if_the_key_is_allowed_while_retrying(
     assert reply.answer == RELEASED
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_server_with_an_unexpected_key_is_reported_as_not_reached(context: Context, tmp_path: Path) -> None:
     with guarded_servers(tmp_path, "a", a=[RELEASED]) as running_servers:
@@ -330,7 +320,6 @@ DATED_RELEASE = RELEASE._replace(first="2027-03-10")
 UNKNOWN_TYPE = Res("t1", "INVALID", "BAD_FIELD", "tipo: must be SOL, ACK, LIB, CIE, ABR, CAM, COR or FEC")
 
 
-@pytest.mark.slow
 def test_refusal_by_an_older_backup_does_not_hide_the_primarys_answer(context: Context) -> None:
     with servers(a=[UNKNOWN_TYPE], b=[None, RELEASED]) as endpoints:
         assert ask(context, endpoints, DATED_RELEASE, LONG_US).answer == RELEASED

@@ -23,6 +23,8 @@ from nodes.transport.encoding import Encoding
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 
+pytestmark = pytest.mark.slow
+
 Answer = Callable[[str, int], Res | None]
 """Returns the faculty's reply to a transaction's n-th request, or None for no reply."""
 

@@ -38,6 +38,8 @@ from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context
 from tests.unit.transport.guarded_listener import GuardedListener
 
+pytestmark = pytest.mark.slow
+
 FACULTY = principals.faculty(1)
 PROGRAM = principals.program(1)
 LONG_US = 120_000_000
@@ -122,7 +124,6 @@ def test_request_keeps_its_given_transaction_id(context: Context) -> None:
     assert reply.transaction_id == "mine"
 
 
-@pytest.mark.slow
 def test_closed_port_is_reported_without_waiting_for_the_timeout(context: Context) -> None:
     with tcp.socket() as reserved_socket:
         reserved_socket.bind(("127.0.0.1", 0))  # reserve the port without listening
@@ -155,7 +156,6 @@ def test_request_is_retried_at_once_after_a_disconnection_or_an_unknown_result(c
     assert reply.elapsed_us < LONG_US / ATTEMPTS_MAX, "retries must not wait for the timeout"
 
 
-@pytest.mark.slow
 def test_result_is_not_reached_if_the_handshake_never_completes(context: Context) -> None:
     """The port accepts connections but never responds, so the client waits for the full timeout."""
     with tcp.create_server(("127.0.0.1", 0)) as frozen_listener:
@@ -286,7 +286,6 @@ def test_request_succeeds_if_the_key_is_allowed_while_retrying(
     assert (reply.res, reply.attempts, faculty.request_count) == (DENIED, 1, 1)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_frozen_or_wrong_faculty_is_not_reported_as_refusing_the_key(context: Context, tmp_path: Path) -> None:
     """A peer that has not proved its identity has never seen the client's key."""

@@ -15,7 +15,7 @@ from tests.certificates import AUTHORITY, write_certificate
 from tests.mail_server import DROP, MailServer, mail_server
 from tests.unit.ops.cluster.test_keys import aulario
 
-pytestmark = pytest.mark.filterwarnings("ignore:Session.login_data is deprecated")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Session.login_data is deprecated")]
 
 ANA = "ana@example.edu"
 CA, ACCOUNT = 'ca = "ca.pem"', 'user = "rooms"\npassword_file = "password"'
@@ -106,7 +106,6 @@ def test_nothing_is_sent_unencrypted_to_a_relay_without_starttls(send):
     assert server.attempts == []
 
 
-@pytest.mark.slow
 def test_refusals_and_lost_connections_fail_the_command(send):
     with mail_server() as server:
         server.recipient_replies[ANA] += "451 Later", "550 No such user"

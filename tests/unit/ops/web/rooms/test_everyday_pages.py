@@ -12,6 +12,8 @@ from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.web.test_dated_views import DETAILS, Site, release, set_clock  # noqa: F401
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, TERM, Campus, on
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def site(tmp_path):

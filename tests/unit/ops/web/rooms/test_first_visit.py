@@ -25,6 +25,8 @@ from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - 
 from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, OPERATOR, ROOMS, TERM, Campus
 from tests.unit.rooms.driver import Driver
 
+pytestmark = pytest.mark.slow
+
 DATES = "2027-02-22", "2027-04-09"
 ALL_STEPS = ["Import rooms", "Set term dates", "Import courses", "Set the rules"]
 

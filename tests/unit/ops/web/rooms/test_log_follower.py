@@ -30,6 +30,8 @@ from projections.rooms.queries.requests import search_bookings
 from tests.unit.rooms.driver import Driver
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def retried_soon(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -77,7 +79,6 @@ async def until(condition: Callable[[], object]) -> None:
         await asyncio.sleep(0.02)
 
 
-@pytest.mark.slow
 def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -102,7 +103,6 @@ def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) ->
     asyncio.run(test())
 
 
-@pytest.mark.slow
 def test_a_receipt_makes_its_event_readable_before_the_commit_point_is_stored(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -142,7 +142,6 @@ def test_waiting_is_not_blocked_by_a_log_that_has_no_reader(
     assert list(wakeups) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [
@@ -169,7 +168,6 @@ def test_term_level_event_notifies_listeners_of_that_term(
     asyncio.run(test())
 
 
-@pytest.mark.slow
 def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -189,7 +187,6 @@ def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None
     asyncio.run(test())
 
 
-@pytest.mark.slow
 def test_stopped_reader_is_not_live_and_killed_reader_is_restarted(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
@@ -228,7 +225,6 @@ def test_damaged_log_stops_only_its_own_reader(config: ClusterConfig) -> None:
     asyncio.run(test())
 
 
-@pytest.mark.slow
 def test_follower_reports_diverged_logs_and_keeps_the_events_of_the_first(config: ClusterConfig) -> None:
     driver, other = a_history("first", "second"), a_history("first", "another", "third")
     store(config, "a", driver.batches)
@@ -271,7 +267,6 @@ def test_rendering_pages_does_not_count_as_catch_up_work(
     assert counted_s == [0]
 
 
-@pytest.mark.slow
 def test_a_burst_after_the_first_catch_up_is_applied_without_pauses(
     config: ClusterConfig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
