@@ -147,6 +147,8 @@ def test_changes_under_a_directory_writable_by_others_are_ignored_until_it_is_fi
     path.chmod(mode)
     if os.geteuid() == 0:
         os.chown(path, -1, OTHER_GROUP)
+    elif place.startswith("..") and mode == 0o775:
+        pytest.skip("a parent in the user's private group is trusted, and only root can assign any other group")
     planted_key = allow(directory, server("a"))
     path_of(directory, key).unlink()
     path.chmod(mode)  # allowing a key resets the mode of `allow_list`

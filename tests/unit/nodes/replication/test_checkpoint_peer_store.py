@@ -43,6 +43,7 @@ def is_plausible(checkpoint: Checkpoint) -> bool:
 def recheck_keys_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Two quick changes can give the key directory the same timestamp, so only the recheck would find the second."""
     monkeypatch.setattr(allow_list_watcher, "RECHECK_S", 0)
+    monkeypatch.setattr(allow_list_watcher, "WHOLE_CHECK_S", 0)
 
 
 @pytest.fixture
