@@ -1,4 +1,4 @@
-"""Every later release can read the files that `aulario erase` wrote in 0.6.0."""
+"""Every later release can read the files that `aulario erase` wrote in 0.6.0 and 0.7.0."""
 
 import tarfile
 from pathlib import Path
@@ -19,10 +19,13 @@ ARCHIVE = Path(__file__).with_name("erasure-format-1.tar.xz")
 
 ANA_ORDER, EVA_ORDER = 18, 20
 
+TWO_ORDERS_ARCHIVE = Path(__file__).with_name("erasure-two-orders.tar.xz")
+"""A cluster with `min_copies = 2`, in which one `aulario erase` carried out the orders 12 and 14."""
+
 
 @pytest.fixture
-def directory(tmp_path):
-    with tarfile.open(ARCHIVE) as archive:
+def directory(request, tmp_path):
+    with tarfile.open(getattr(request, "param", ARCHIVE)) as archive:
         archive.extraction_filter = getattr(tarfile, "tar_filter", None)
         archive.extractall(tmp_path)
     return tmp_path / "cluster"
@@ -61,6 +64,16 @@ def test_stored_origin_has_the_digest_of_assignments_that_an_import_computes(dir
     requirements = booking.requirements
     assert len(requirements.assignments) == 2
     assert Origin.from_stored(requirements.origin).accounts == Origin.of(requirements).accounts
+
+
+@pytest.mark.parametrize("directory", [TWO_ORDERS_ARCHIVE], ids=["two orders"], indirect=True)
+def test_stored_records_of_one_pass_mark_every_order_and_have_one_signature(directory):
+    data, config = directory / "server-a", config_in_force(directory)
+    assert [inspect_log(data, seq).was_erased_here for seq in (12, 14)] == [True, True]
+    [signed] = read_erasure_checkpoints(data)
+    assert collect_checkpoint_evidence(data, config).is_signed_by_known_key(signed)
+    assert confirms_checkpoints(data, [signed])
+    assert config.min_copies == 2
 
 
 @pytest.mark.slow

@@ -41,7 +41,7 @@ def is_plausible(checkpoint: Checkpoint) -> bool:
 
 @pytest.fixture(autouse=True)
 def recheck_keys_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Two quick changes can give the key directory the same timestamp, so only the recheck would find the second."""
+    """Two quick changes can give the key directory the same timestamp, so only a full check would find the second."""
     monkeypatch.setattr(allow_list_watcher, "RECHECK_S", 0)
     monkeypatch.setattr(allow_list_watcher, "WHOLE_CHECK_S", 0)
 
