@@ -139,7 +139,7 @@ def make_directory(path: Path, mode: int) -> None:
 
     Symbolic links are refused, because root may change the directory's owner.
     """
-    create_directory(path.parent)
+    create_directory(path.parent, 0o755)  # with a umask of 002, the default mode would make the keys untrusted
     is_new = False
     with suppress(FileExistsError):
         path.mkdir(mode=mode)

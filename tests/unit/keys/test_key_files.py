@@ -94,6 +94,15 @@ def test_secret_file_is_created_owner_only_regardless_of_umask(tmp_path: Path, m
     assert (created_modes, mode(path), mode(path.parent)) == ([0o600], 0o600, 0o700)
 
 
+def test_new_key_directory_is_not_group_writable_regardless_of_umask(tmp_path: Path) -> None:
+    old_umask = os.umask(0o002)
+    try:
+        add_to_allow_list(tmp_path / "keys", new_keys(WITNESS, CREATED).public)
+    finally:
+        os.umask(old_umask)
+    assert mode(tmp_path / "keys") == 0o755
+
+
 def test_public_key_file_is_world_readable_regardless_of_umask(tmp_path: Path) -> None:
     old_umask = os.umask(0o077)
     try:
