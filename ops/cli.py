@@ -162,7 +162,7 @@ def _print_version(context: click.Context, _: click.Parameter, is_requested: boo
     help="Show the version and exit.",
 )
 def cli() -> None:
-    """Allocate a university's classrooms and labs on a replicated cluster that never loses a confirmed allocation.
+    """Allocate a university's classrooms and labs on a replicated cluster.
 
     \b
     Examples:

@@ -180,7 +180,7 @@ def test_cross_listed_sections_are_recognized(rows, combined):
 def test_combined_enrollment_capped_by_the_previous_room_is_explained():
     imported = Registrar().read(LISTED + "Art,A,25,Mo 8-10,plain,\nLaw,B,20,Mo 8-10,plain,")
     [text] = [cross_listing_in_words(group, TEXTS) for group in imported.combinable_listings]
-    assert text == "Art A (25) + Law B (20): 40 students, limited by their previous room"
+    assert text == "Art A (25) + Law B (20): 40 students, since the sum exceeds their listed room"
 
 
 def test_combined_sections_stay_combined_and_are_requested_once():
