@@ -123,7 +123,7 @@ def copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None:
     write_file(target / "aulario.toml", render_toml(without_secrets, directory))
     if config.catalog is not None:
         copy_file(config.catalog, target / ROOMS)
-    create_directory(target / "keys")
+    create_directory(target / "keys", 0o755)
     regenerated = {*initial_principals(config), WITNESS}  # even a NATS cluster is restored with a witness
     for path in allowed_directory(config.keys).glob("*.toml"):
         public_keys = load_public_key(path, principal_kinds(config))

@@ -111,6 +111,7 @@ def restore(
     if config.catalog is not None:
         copy_file(target / backup_directory.ROOMS, config.catalog)
     copy_directory(target / "keys", config.keys)
+    config.keys.chmod(0o755)  # an older backup made with a umask of 002 has a mode that the servers refuse
     restore_log(target / LOG, config, end_seq)
     grants = restore_grants(web, target, config, directory)
     first = config.server(config.preferred)

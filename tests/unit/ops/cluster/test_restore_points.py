@@ -18,6 +18,7 @@ from projections.rooms.directory.events import FormatLevelRaised, KeyRevoked
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.unit.ops.cluster.test_bundles import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
+from tests.unit.ops.command import aulario
 from tests.unit.rooms.driver import Driver
 
 
@@ -148,6 +149,19 @@ def test_program_ids_are_rebuilt_from_the_log_if_the_backup_lacks_them(backed_up
     run(home, "restore", "backup", "--dir", "new")
     registry = json.loads((home / "new/faculty-1/programs.json").read_bytes())
     assert registry["programs"] == {row["program"]: row["program_id"] for row in allocations(home, "new")}
+
+
+@pytest.mark.slow
+def test_backup_made_with_a_umask_of_002_is_restored(backed_up):
+    home, with_umask = backed_up.home, ("sh", "-c", 'umask 002; exec "$@"', "sh")
+    run(home, "keys", "new", "operator:kept")
+    assert aulario("backup", "other", cwd=home, started_with=with_umask).returncode == 0
+    assert [key.principal.name for key in allowed_in(home / "other")] == ["kept"]
+
+    (home / "other/keys").chmod(0o775)  # as 0.6.0 created it
+    result = aulario("restore", "other", "--dir", "new", cwd=home, started_with=with_umask)
+    assert result.returncode == 0, result.stderr
+    assert len(allocations(home, "new")) == 2
 
 
 @pytest.mark.slow
