@@ -55,7 +55,7 @@ COMMANDS: Final = {
     "program list --term spring": "Algebra",
     "room list --term spring": "A-101",
     "room week --term spring --program Algebra -o ics": "BEGIN:VEVENT",
-    "today --term spring --on 2026-10-13": "2026",
+    "today --term spring --on 2026-10-13": "week 11 of 17",
     "release algebra --faculty 1 --reason test -o json": "algebra",
     "switchover": "primary",
     "replay --all": "Algebra",
