@@ -23,7 +23,15 @@ SHARED = "shared cluster"
 API = "tests/api/"
 """All files of this folder run on one cluster."""
 
-WAITING = ("tests/acceptance/", API, "tests/links/", "tests/observability/", "tests/process/", "tests/security/")
+WAITING = (
+    "tests/acceptance/",
+    API,
+    "tests/links/",
+    "tests/observability/",
+    "tests/process/",
+    "tests/security/",
+    "tests/test_main_uses.py",
+)
 COMPUTING = (
     "tests/web/",
     "tests/simulation/",

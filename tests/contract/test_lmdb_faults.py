@@ -26,6 +26,8 @@ from es.log.verify import verify
 from tests.contract.chains import IDENTITY, chain
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 
 

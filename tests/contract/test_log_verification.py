@@ -25,6 +25,8 @@ from tests.contract.chains import IDENTITY, chain
 from tests.crash.damage import PAGE_BYTES
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 BATCHES = chain(40, events=4, body_bytes=300)
 SMALL_BATCHES = chain(400, events=1)
@@ -133,7 +135,6 @@ def test_verification_detects_a_flipped_bit_in_a_record(path: Path) -> None:
         LmdbLog.open(path)
 
 
-@pytest.mark.slow
 def test_random_bit_flip_is_detected_or_harmless(tmp_path: Path) -> None:
     rng = random.Random(17)
     path = store_log(tmp_path / "log", chain(12, events=2, body_bytes=150))
@@ -159,7 +160,6 @@ def test_verification_detects_a_truncated_file(path: Path, kept_fraction: float)
         verify_in_child(path)
 
 
-@pytest.mark.slow
 def test_verification_detects_a_zeroed_page(path: Path) -> None:
     original_bytes = (path / DATA_FILE).read_bytes()
     detected_count = 0

@@ -63,6 +63,7 @@ def test_checkpoint_round_trips_within_its_size_limit(signed: SignedCheckpoint) 
     assert len(encoded) <= CHECKPOINT_BYTES_MAX
 
 
+@pytest.mark.slow
 @given(SIGNED, st.data())
 def test_mutated_checkpoint_round_trips_or_raises_a_protocol_error(
     signed: SignedCheckpoint, data: st.DataObject

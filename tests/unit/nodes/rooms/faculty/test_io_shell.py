@@ -32,6 +32,8 @@ from nodes.transport.encoding import Encoding, pack_payloads, parse
 from nodes.transport.sockets import Context
 from projections.rooms.commands import Answer, Proposal, Reserve
 
+pytestmark = pytest.mark.slow
+
 ANY_PORT = "tcp://127.0.0.1:*"
 FACULTY = principals.faculty(1)
 TIMING = replace(PROFILES["slow"], retry_ms=300)
@@ -254,7 +256,6 @@ def test_heartbeat_under_another_servers_name_is_ignored(harness: FacultyHarness
     harness.run_until(lambda: harness.shell.status()["follows"] == "a")
 
 
-@pytest.mark.slow
 def test_a_server_that_does_not_answer_is_asked_again_with_the_same_id(harness: FacultyHarness) -> None:
     harness.a.is_active = harness.a.is_mute = True
     reply = harness.ask("t1")
@@ -338,7 +339,6 @@ def test_result_for_a_disconnected_program_is_counted_as_ignored(harness: Facult
     assert harness.shell.core.results["ACCEPTED"] == request_count
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 @pytest.mark.parametrize(
     ("address", "status"), [("requests", "UNKNOWN"), ("heartbeats", "UNAVAILABLE")], ids=["requests", "heartbeats"]
@@ -363,7 +363,6 @@ def test_error_names_the_unreachable_address_of_a_server(
             harness.close()
 
 
-@pytest.mark.slow
 def test_server_is_no_longer_listed_as_unreached_once_it_responds(
     harness: FacultyHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
