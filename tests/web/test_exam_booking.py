@@ -155,3 +155,27 @@ def test_day_view_opens_on_the_date_that_was_just_typed(visit):
     form.locator("#fecha").fill("2026-11-05")
     form.get_by_text("Todas las aulas ese día").click()
     expect(form).to_have_url(re.compile(r"/aulas\?.*fecha=2026-11-05"))
+
+
+def test_cancelled_exam_needs_no_decision(browse):
+    page = browse(form_url("Dropped", 15), language="en")
+    page.submit()
+    page.click("Cancel…")
+    page.submit()
+    assert page.goto("/hoy").status == 200
+    assert "Dropped" not in browse("/hoy?ver=over_capacity").text("main")
+
+
+def test_headcount_is_only_a_text_in_a_booking_of_one_room(site, browse):
+    options = "--faculty", 1, "--when", "Nov 4 9-10", "--seats", 20, "--detail", "headcount=450"
+    [result] = site.rows("request", "Club", 1, 0, *options, "--transaction-id", "club")
+    site.run("room", "move", "West", "Annex", "--on", "2026-11-04", "--reason", "larger")
+    assert "Club" not in browse("/hoy?ver=over_capacity").text("main")
+    page = browse(f"/solicitudes/{result['recibo']['seq'] - 1}")
+    assert "Total de puestos" not in page.text("#meeting")
+    page.click(page.find("a[href$='/cambiar']"))
+    page.fill("Personas", "about 500")
+    page.fill("#inscritos", "25")
+    assert (page.submit().status, page.count("#effects.warning")) == (200, 0)
+    site.run("room", "close", "Annex", "--on", "2026-11-04", "--move", "--reason", "leak")
+    assert rooms_of(site, "Club") == [["West"]]

@@ -89,7 +89,7 @@ def requirements_for_move(
         fit = fit._replace(needs=tuple(need for need in fit.needs if normalize_name(need) not in room_names))
     # The rule takes the servers' view of a booking, in which only the rooms and requirements matter here.
     classrooms, labs, mobile = booking.proposed_rooms
-    counts = len(classrooms), len(labs) + len(mobile)
+    counts = booking.parameters.classrooms, booking.parameters.labs
     outcome = outcomes.TransactionOutcome(outcomes.CONFIRMED, 0, 0, 0, *counts, False, classrooms, labs, mobile, 0, fit)
     section = AffectedAllocation(booking.key, "", outcome, fit, placements, placements, calendar=booking.calendar)
     return replacement_requirements(catalog, Step(section, Move(position, None, times), is_open=True))

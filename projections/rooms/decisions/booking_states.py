@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from es.machine import Event
 from projections.rooms.correction_results import allocations_after
-from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.effects import BookingState, state_class_for
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requirements import shown_program
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -43,7 +43,7 @@ def booking_from_state(state: WriteModel, key: TransactionKey) -> BookingState:
     assert outcome is not None, "an allocation in an open term has no stored outcome"
     term = state.term_by_number(outcome.term)
     past_placements = term.past.get(key)
-    booking = BookingState(
+    booking = state_class_for(outcome.asked_classrooms + outcome.asked_labs)(
         faculty_id=key[0],
         transaction_id=transaction_id_of(key[1]),
         program=shown_program(state.programs[key[0], outcome.program_id], state.original_requirements(key, outcome)),

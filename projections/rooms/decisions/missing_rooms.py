@@ -37,7 +37,7 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
         if times := new_times - section.untouched_meetings:
             for room in stored_request.classrooms + stored_request.labs + stored_request.mobile:
                 # Only its first rooms tell how a headcount was divided.
-                yield MissingRoom(room if section.fit.headcount else None, times, room not in stored_request.classrooms)
+                yield MissingRoom(room if section.headcount else None, times, room not in stored_request.classrooms)
         return
     partial = [placement for placement in section.original if placement.times != old_times]
     needed_times = defaultdict[Placement, Times](Times)

@@ -157,7 +157,7 @@ def replacement_requirements(catalog: Catalog, step: Step) -> Requirements:
     requirements, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
     if requirements.earlier_seats:
         requirements = requirements._replace(seats=step.section.seats_during(step.move.times))
-    if requirements.headcount:  # a smaller room would leave some of the people without a seat
+    if step.section.headcount:  # a smaller room would leave some of the people without a seat
         seats = _unseated_per_missing_room(catalog, step) if room is None else catalog.rooms[room].seats
         return requirements._replace(seats=max(seats, requirements.seats))
     if requirements.seats or requirements.needs or requirements.wishes or room is None:
@@ -170,4 +170,4 @@ def _unseated_per_missing_room(catalog: Catalog, step: Step) -> int:
     section = step.section
     kept = [catalog.rooms[room].seats for room, times, _ in section.placements if not step.move.times - times]
     missing_count = section.stored.asked_classrooms + section.stored.asked_labs - len(kept)
-    return ceil((section.fit.headcount - sum(kept)) / max(missing_count, 1))
+    return ceil((section.headcount - sum(kept)) / max(missing_count, 1))

@@ -19,6 +19,7 @@ from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_RE
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
+from projections.rooms.domain.headcount import uses_headcount
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
@@ -85,6 +86,10 @@ class AffectedAllocation:
     """The times to which the correction applies for this allocation."""
     calendar: TermCalendar | None = None
     sets_seats: bool = False
+
+    @property
+    def headcount(self) -> int:
+        return self.fit.headcount if uses_headcount(self.stored.asked_classrooms + self.stored.asked_labs) else 0
 
     @property
     def is_rescheduled(self) -> bool:

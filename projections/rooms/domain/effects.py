@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.headcount import unseated_people
+from projections.rooms.domain.headcount import unseated_people, uses_headcount
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import Placements, unchanged_meetings, unplaced_times
@@ -37,6 +37,10 @@ class BookingState(NamedTuple):
         return DatedTimes(times, self.requirements.times, self.calendar)
 
     @property
+    def headcount(self) -> int:
+        return self.requirements.headcount
+
+    @property
     def meetings(self) -> Times:
         """The meetings that take place, with or without a room."""
         return self.dated_times(Times.of(self.requirements.times) - self.released).times
@@ -48,6 +52,18 @@ class BookingState(NamedTuple):
             for placement in self.placements
             if (common_times := placement.times & times)
         }
+
+
+class _OneRoomState(BookingState):
+    """This is a subclass instead of a field, because programs unpack a `BookingState`."""
+
+    __slots__ = ()
+    headcount = 0
+
+
+def state_class_for(room_count: int) -> type[BookingState]:
+    """Return the class for the state of a booking that asked for this many rooms."""
+    return BookingState if uses_headcount(room_count) else _OneRoomState
 
 
 class Meetings(NamedTuple):
@@ -123,7 +139,7 @@ def effect_between(before: BookingState, after: BookingState, today: date | None
     requirements = after.requirements
     times_without_room = unplaced_times(after.placements, requirements.times) & relevant_times
     rooms = after.rooms_during(relevant_times)
-    crowded_times = union(unseated_people(requirements.headcount, rooms).values())
+    crowded_times = union(unseated_people(after.headcount, rooms).values())
     return BookingEffect(
         faculty_id=after.faculty_id,
         transaction_id=after.transaction_id,

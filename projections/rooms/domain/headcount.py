@@ -8,9 +8,14 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.periods import NEVER, Times, union
 
 
+def uses_headcount(room_count: int) -> bool:
+    """Return whether a request for this many rooms has a headcount. For one room, that detail is only a text."""
+    return room_count != 1
+
+
 def unseated_people(headcount: int, rooms: Mapping[Room, Times]) -> dict[int, Times]:
     """Return the times at which the rooms together are too small, by the number of people without a seat."""
-    if not headcount:
+    if not (headcount and rooms):
         return {}
     shortages = {headcount: union(rooms.values())}
     for room, room_times in rooms.items():

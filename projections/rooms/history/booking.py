@@ -7,8 +7,9 @@ from typing import Final, NamedTuple
 
 from projections.rooms import events
 from projections.rooms.domain.dated_times import DatedTimes, times_on
-from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between
+from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, state_class_for
 from projections.rooms.domain.ended_meetings import with_altered_past
+from projections.rooms.domain.headcount import uses_headcount
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import meetings_after
 from projections.rooms.domain.origin import Origin
@@ -274,10 +275,20 @@ class Booking:
             meetings += [(position, start, end) for start, end in times_on(times, hours, calendar, day)]
         return meetings
 
+    @property
+    def room_count(self) -> int:
+        """The number of rooms that the request asked for."""
+        return self.parameters.classrooms + self.parameters.labs
+
+    @property
+    def headcount(self) -> int:
+        """The number of people who are spread over the booking's rooms, or 0."""
+        return self.requirements.headcount if uses_headcount(self.room_count) else 0
+
     def to_state(self) -> BookingState:
         """Return the value that previews and `effect_between` work on."""
         release = self.release
-        return BookingState(
+        return state_class_for(self.room_count)(
             faculty_id=self.faculty_id,
             transaction_id=self.transaction_id,
             program=self.program,

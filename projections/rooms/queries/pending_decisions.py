@@ -102,7 +102,7 @@ def pending_decisions(
         if (
             crowded.pop(shortage.section.request, None)
             or shortage.section.unplaced
-            or not shortage.section.fit.headcount
+            or not history.booking_by_number(shortage.section.request).headcount
         ):
             candidates.append(_build_unplaced_section(shortage, remaining_times))
     candidates += crowded.values()
@@ -228,7 +228,7 @@ def _build_denied_section(denial: Booking) -> PendingSection:
 def _sections_above_headcount(history: RequestHistory, term: str, remaining_times: Times) -> Iterator[PendingSection]:
     """Yield the bookings whose rooms together are too small. The people without a seat count for the smallest room."""
     for booking in history.revised_bookings(term):
-        if booking.state == CONFIRMED and (headcount := booking.requirements.headcount):
+        if booking.state == CONFIRMED and (headcount := booking.headcount):
             state = booking.to_state()
             if unseated := unseated_people(headcount, state.rooms_during(state.meetings & remaining_times)):
                 times = unseated[count := max(unseated)]

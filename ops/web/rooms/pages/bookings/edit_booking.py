@@ -197,7 +197,7 @@ def _parse_amendment_values(
     if (name := edited.get(NAME)) is not None:
         values["name"] = "" if name == section_name(booking.program, booking.requirements.group) else name
     for field, text in edited.items():
-        is_count = field == ENROLLMENT or (detail_fields.get(field) == "headcount" and booking.requirements.headcount)
+        is_count = field == ENROLLMENT or (detail_fields.get(field) == "headcount" and booking.headcount)
         if is_count and not (text.isdecimal() and len(text) < 9 and 1 <= int(text) <= SEATS_MAX):
             raise InvalidField(field, translate("amend.bad_enrollment", most=SEATS_MAX))
     if ENROLLMENT in edited:
