@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from itertools import count
 
 import pytest
 
+from projections.rooms.policies.other_times import TeachingHours
 from tests.web.client import Upload
 
 SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
@@ -210,3 +212,39 @@ def test_look(import_list, open_denial, check_look, language):
     check_look(page, "offer-undo")
     page.goto(denial_url)
     check_look(page, "denial-placed")
+
+
+@pytest.fixture
+def searching_processes(monkeypatch, tmp_path):
+    """Provide a function that returns the id of the process of each search for other times since its last call."""
+    path, search = tmp_path / "searches", TeachingHours.other_times
+
+    def record_search(*arguments, **options):
+        with path.open("a") as file:
+            print(os.getpid(), file=file)
+        return search(*arguments, **options)
+
+    def take():
+        ids = list(map(int, path.read_text().split()))
+        path.write_text("")
+        return ids
+
+    path.touch()
+    monkeypatch.setattr(TeachingHours, "other_times", record_search)
+    return take
+
+
+def test_web_server_leaves_the_search_for_other_times_to_a_worker(import_list, open_denial, searching_processes):
+    import_list()
+    searching_processes()
+    take_monday(open_denial())
+    ids = searching_processes()
+    assert len(ids) >= 3, "the page, the preview and the booking each search"
+    assert os.getpid() not in ids
+
+
+def test_no_other_time_is_sought_for_a_class_that_fits_in_no_room(import_list, open_denial, searching_processes):
+    import_list(COURSES.replace("101", "450"))
+    searching_processes()
+    assert "Health" in open_denial().text("h1")
+    assert searching_processes() == []

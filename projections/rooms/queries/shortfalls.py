@@ -231,6 +231,8 @@ class _Remedies:
 
     def _other_times(self) -> Iterator[Remedy]:
         pattern = self._requirements._replace(schedule=(), skips_breaks=False)
+        if not self._choose_rooms(pattern, self._catalog.every & self._catalog.rooms_open_to(self._faculty_id)):
+            return  # no time can help a request that would not fit in an empty term
         bookings = (booking.requirements for booking in self._history.bookings(self._parameters.term, [CONFIRMED]))
         teaching_hours = TeachingHours.usual(bookings, for_series=not is_single_date(self._booking.requirements))
         rules = self._history.rules(self._parameters.term)

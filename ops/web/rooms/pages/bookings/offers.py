@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from uuid import uuid4
 
 from starlette.exceptions import HTTPException
@@ -35,7 +36,7 @@ from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
+from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import signed_in_user
 from ops.web.views.links import request_url, url_with_query
 from ops.web.views.localization import redirect_with_refusal
@@ -64,11 +65,14 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         if values["oferta"] == SMALLER_ROOM and person.operator is None:
             raise HTTPException(403)
         url, transaction_id = request_url(denied.number), values["id"]
+        workers = get_site_context(request).page_workers  # finding an offer again repeats the search for other times
         if not (is_posted and transaction_id):
-            return _render_preview(request, history, denied, values["oferta"])
+            return await workers.render_in_worker(partial(_render_preview, request, history, denied, values["oferta"]))
         # A form that is sent again finds its offer gone, because its own request took the room.
         if not history.bookings_with_id(transaction_id):
-            plan = plan_offer(history, person.actor, denied, values["oferta"], values["aula"], transaction_id)
+            plan = await workers.call(
+                partial(plan_offer, history, person.actor, denied, values["oferta"], values["aula"], transaction_id)
+            )
             if plan is None:
                 return _redirect_offer_gone(denied)
             action = PageAction(request, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id)

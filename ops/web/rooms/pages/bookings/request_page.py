@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
+from functools import partial
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -29,7 +30,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.approvals.answers import other_rooms_for
 from ops.web.rooms.pages.bookings.requests import PATH, request_list_row
 from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
+from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.booking_advice import (
     build_remedy_offers,
@@ -105,7 +106,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             **context,
             when=hours_in_words(restrict_to_weeks(requirements.hours, requirements.weeks), translate),
             **_room_context(history, booking, schedule, translate),
-            **explanation_context(request, booking, upcoming_schedule),
+            **await explanation_context(request, booking, upcoming_schedule),
             **placement_context(history, booking, person),
             **_why_not_context(request, history, number),
             instructors=list(instructors_in_words(requirements, booking.calendar, translate)),
@@ -121,17 +122,22 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             other_rooms=other_rooms_for(booking, map_builder.availability(booking.term.name)) if may_answer else (),
         )
 
-    def explanation_context(request: Request, booking: Booking, schedule: Schedule) -> dict[str, Any]:
+    async def explanation_context(request: Request, booking: Booking, schedule: Schedule) -> dict[str, Any]:
         """Return the template values that explain a request's result, and what would get it a room."""
         person, translate, reason = (
             current_user(request),
             translations_for(request),
             build_explanation(history, booking.number),
         )
-        shortfall = shortfall_of(history, booking.number, reason, first_day_for_remedies(history, booking))
+        # The search for other times can take seconds, during which the event loop would answer nobody.
+        workers = get_site_context(request).page_workers
+        find_shortfall = partial(
+            shortfall_of, history, booking.number, reason, first_day_for_remedies(history, booking)
+        )
+        shortfall = await workers.call(find_shortfall) if booking.state == DENIED else find_shortfall()
         remedies = shortfall.remedies
         if schedule.unplaced is not None and not schedule.placements and may_amend_request(person, booking):
-            remedies = other_times_for(history, booking.number, today())
+            remedies = await workers.call(partial(other_times_for, history, booking.number, today()))
         competitors = map(history.booking_by_number, shortfall.competitors)
         # A section gets offers instead. A request for whole weeks can only be made again with other numbers.
         may_ask_again = booking.reported_state in (DENIED, REJECTED, EXPIRED) and not booking.hours
