@@ -71,6 +71,14 @@ def test_a_rejection_needs_a_reason_which_its_owner_reads(api, lecturer, coordin
     assert [(row["result"], row["rejection"]) for row in own_requests(api, lecturer)] == [("rejected", "Exams")]
 
 
+def test_repeated_request_shows_the_reason_of_its_rejection_only_to_its_owner(api, lecturer, coordinator):
+    room, request_id = new_room(), uuid4()
+    path, _ = ask(api, lecturer, room, request_id=request_id)
+    api.call("PUT", f"{path}/answer", {"accept": False, "reason": "Probation"}, token=coordinator)
+    assert b"Probation" in ask(api, lecturer, room, request_id=request_id)[1].content
+    assert b"Probation" not in ask(api, new_lecturer(api), room, request_id=request_id)[1].content
+
+
 def test_several_answers_get_a_result_each_and_an_invalid_one_stops_all(api, lecturer, coordinator):
     paths = [ask(api, lecturer, new_room())[0] for _ in range(3)]
     withdrawal = api.call("PUT", f"{paths[2]}/answer", {"accept": False}, token=lecturer).json

@@ -276,10 +276,33 @@ def test_chat_group_shows_the_current_rooms_of_its_program(site: Site, window: B
     do("room", "move", room, "B02-C05", "--reason", "ruido")
     expect(first.locator("li")).to_have_text("10:00–12:00 B02-C05 grupo 02")
     message = ana.locator("#messages .said").last
-    expect(message).to_have_text(f"{program} 02: B02-C05 en lugar de {room}\nMotivo: ruido")
+    expect(message).to_have_text(f"{program} 02: B02-C05 en lugar de {room}")
     do("release", "civil", "--faculty", 1, "--reason", "ya no hace falta")
-    expect(message).to_contain_text("Motivo: ya no hace falta")
+    expect(message).to_contain_text(f"{program} 02 ya no tiene B02-C05")
     expect(ana.locator("#rooms")).to_contain_text("no tiene aulas ahora")
+
+
+def test_no_reason_reaches_a_group(site: Site, window: BrowserContext) -> None:
+    program, reason = "Ingeniería Industrial", "diagnóstico reservado"
+    site.run("chat", "person", "join", "luis", program)
+    site.run("term", "dates", "2041-1", "2041-02-04", "2041-03-01")
+    messages = enter(site, window, "user luis", program).locator("#messages .said")
+    for group, room in (("01", "B03-C01"), ("02", "B03-C02")):
+        options = "--when", "Mo 8-10", "--group", group, "--prefer", room, "--transaction-id", f"private{group}"
+        site.run("request", program, 1, 0, "--faculty", 1, "--term", "2041-1", *options)
+    expect(messages).to_have_count(2)
+    changes = [
+        ("room", "swap", "B03-C01", "B03-C02", "--term", "2041-1"),
+        ("room", "close", "B03-C01", "--move", "--term", "2041-1"),
+        ("release", "private01", "--faculty", 1, "--on", "2041-02-11"),
+        ("release", "private02", "--faculty", 1),
+    ]
+    for count, change in enumerate(changes, 3):
+        site.run(*change, "--reason", reason)
+        expect(messages).to_have_count(count)
+    stored = site.run("chat", "trace", program)
+    assert stored.count("B03-C0") >= 6
+    assert "reservado" not in stored + "".join(messages.all_inner_texts())
 
 
 def test_two_devices_of_one_user_show_the_same_messages_in_their_own_languages(

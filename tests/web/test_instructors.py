@@ -150,3 +150,26 @@ def test_pages_and_commands_name_the_other_class_of_a_clash(site, check_look):
 
     assert run(*change) == notes
     assert [len(ProxyClient(site, f"{name}@example.edu").texts("#week h3")) for name in ("una", "vic")] == [0, 1]
+
+
+def test_hint_names_the_lecturers_who_will_read_a_reason(site, check_look):
+    tuesday, thursday = import_class(site, "Geology", "A-40")
+    lecturers = {account: linked_requester(site, account) for account in (tuesday, thursday)}
+    for page in lecturers.values():
+        page.goto("/mi-semana")
+        page.click(page.find("#next"))
+    staff = site.browse(lecturers[tuesday].url.removeprefix(site.url), language="en")
+    staff.click("Cancel…")
+    assert staff.text("#motivo-hint") == f"Staff can read it, and so can {tuesday}."
+    check_look(staff, "reason-readers")
+    release = site.browse(staff.find("#release a")["href"], language="en")
+    assert release.text("#motivo-hint") == f"Staff can read it, and so can {thursday}, {tuesday}."
+    staff.fill("#motivo", "field trip")
+    staff.submit()
+    assert [account for account, page in lecturers.items() if "field trip" in page.reload().text] == [tuesday]
+
+    site.run("request", "Untaught", 1, 0, "--faculty", 1, "--term", TERM, "--when", "Fr 8-9")
+    staff.goto("/solicitudes?programa=Untaught")
+    staff.click("Untaught")
+    staff.click("Cancel…")
+    assert staff.text("#motivo-hint") == "Only staff can read it."

@@ -37,9 +37,11 @@ from projections.rooms.commands import UNAVAILABLE, CorrectPlacements, ReasonCod
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.booking import Booking
 from projections.rooms.planning.correction_preview import RejectedRequest
 from projections.rooms.queries.clashes import clashes_of_effects
 from projections.rooms.queries.placements import PlacedSection
+from projections.rooms.queries.visibility import lecturers_who_read_reason
 
 PATH: Final = "/aulas/corregir"
 
@@ -99,12 +101,6 @@ class PendingCorrection:
     result_seq: int | None = None
     ignored_today: bool = False
 
-    @property
-    def shares_reason(self) -> bool:
-        """Whether lecturers may read the reason (`visibility.has_reason_for_lecturer`)."""
-        changes_closures = self.command.closes or self.command.reopens or self.command.closures
-        return not changes_closures and sum(not effect.is_empty for effect in self.sections) <= 1
-
 
 class CorrectionPreviews:
     """Preview corrections, and store them and their conflicts under keys that appear in URLs."""
@@ -120,6 +116,23 @@ class CorrectionPreviews:
         notes = outside_account_notes(self._config, sorted(accounts))
         clashes = clashes_of_effects(self._history, pending.command.term, pending.sections, today())
         return [*(note.text(translate) for note in notes), *clashes_in_words(clashes, translate)]
+
+    def changed_bookings(self, pending: PendingCorrection) -> list[tuple[Booking, BookingEffect]]:
+        return [
+            (self._history.bookings_with_id(effect.transaction_id, effect.faculty_id)[-1], effect)
+            for effect in pending.sections
+            if not effect.is_empty
+        ]
+
+    def reason_readers(self, pending: PendingCorrection) -> set[str]:
+        """Return the lecturers who will be able to read the correction's reason."""
+        command, changes, readers = pending.command, self.changed_bookings(pending), set[str]()
+        changes_closures = bool(command.closes or command.reopens or command.closures)
+        for booking, effect in changes:
+            readers |= lecturers_who_read_reason(
+                booking.owner, effect, booking_count=len(changes), changes_closures=changes_closures
+            )
+        return readers
 
     async def preview(
         self, origin: CorrectionOrigin, command: CorrectPlacements, replan: Planner | None

@@ -2,6 +2,8 @@
 
 The announcer uses the web server's read model and never queries a rooms server. It saves the last announced event in a
 file, so that a web server restart or a chat outage does not repeat announcements.
+
+Anyone can join a group, so an announcement has only what `visibility.VISITOR` may read. That excludes every reason.
 """
 
 from __future__ import annotations
@@ -26,7 +28,6 @@ from ops.cluster.sign_in_codes import web_directory
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import booked_times_in_words, dates_in_words
 from ops.text.events import request_event_key
-from ops.text.reasons import translated_reason
 from ops.text.translations import LANGUAGES, Translations, get_translations
 from ops.web.chat.program_schedule import format_rooms_with_building
 from ops.web.live.log_follower import LogFollower
@@ -35,7 +36,6 @@ from projections.chat.group_membership import CreateGroup
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import LogEvent
-from projections.rooms.queries.notices import is_by_instructor
 from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of_booking
 
 ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Reinstated", "Corrected", "TermClosed")
@@ -185,12 +185,11 @@ class RoomAnnouncer:
         key, day = request_event_key(booking, translate)
         name, times = _section_name_with_title(booking), booked_times_in_words(schedule.when, translate)
         line = translate(f"chat.told.{key}", program=name, rooms=rooms, when=times, day=day)
-        reason = step.reason if event.type == "Released" else None
-        return {booking.program: self._compose_announcement(term, [line], reason or "", translate)}
+        return {booking.program: self._compose_announcement(term, [line], translate)}
 
     def _correction_announcements(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms or meeting times a correction changed."""
-        term, reason = event.body["term"], event.body["reason"]
+        term = event.body["term"]
         groups: defaultdict[str, defaultdict[tuple[str, str | None, str], list[str]]]
         groups = defaultdict(lambda: defaultdict(list))  # sections by program and by (old room, new room, dates)
         rescheduled = defaultdict[str, list[str]](list)
@@ -198,8 +197,6 @@ class RoomAnnouncer:
             booking = self._follower.history.booking_by_number(revision.request, event.seq)
             if not _is_announced(self._follower.history, booking):
                 continue
-            if is_by_instructor(booking.step_at(event.seq)):
-                reason = ""  # the note is for the faculty, and anyone can join a group
             section = revision.after.name or revision.after.group
             for room, destination, dated_times in revision.moves:
                 groups[booking.program][room, destination, dates_in_words(dated_times, translate)].append(section)
@@ -214,7 +211,7 @@ class RoomAnnouncer:
             lines = changes[:CHANGES_MAX]
             if omitted_count := len(changes) - len(lines):
                 lines.append(translate("reason.more", count=omitted_count))
-            messages[program] = self._compose_announcement(term, lines, reason, translate)
+            messages[program] = self._compose_announcement(term, lines, translate)
         return messages
 
     def _describe_move(
@@ -252,11 +249,10 @@ class RoomAnnouncer:
                 rooms = self._format_room_names(term, room_ids) or translate("placements.no_room")
                 yield translate(f"chat.told.{key}", program=section, rooms=rooms, when=times)
 
-    def _compose_announcement(self, term: str, lines: Sequence[str], reason: str, translate: Translations) -> str:
-        """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
+    def _compose_announcement(self, term: str, lines: Sequence[str], translate: Translations) -> str:
+        """Join `lines` into an announcement, adding the term unless it is the current one."""
         header = [] if term == self._map_builder.default_term else [translate("chat.told.term", term=term)]
-        footer = [translate("chat.told.reason", reason=translated_reason(reason, translate))] if reason else []
-        return "\n".join([*header, *lines, *footer])
+        return "\n".join([*header, *lines])
 
     def _format_room_names(self, term: str, ids: Collection[str]) -> str:
         """Format rooms for students, including their buildings."""

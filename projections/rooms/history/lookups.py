@@ -168,10 +168,13 @@ class HistoryLookups(RoomOccupants):
     def is_by_requester(self, seq: int) -> bool:
         return self.rule_records.role_at(seq) == REQUESTER_ROLE
 
+    def rows_at(self, seq: int) -> Collection[int]:
+        """Return the rows of the bookings that event `seq` names. An event of a whole term names none."""
+        return [self.subjects[seq - 1]] if self.kinds[seq - 1] else self._rows_by_correction.get(seq, ())
+
     def steps_at(self, seq: int) -> list[BookingStep]:
-        """Return the step of each booking that event `seq` names. An event of a whole term names none."""
-        rows = [self.subjects[seq - 1]] if self.kinds[seq - 1] else sorted(self._rows_by_correction.get(seq, ()))
-        return [self.booking(row).step_at(seq) for row in rows]
+        """Return the step of each booking that event `seq` names."""
+        return [self.booking(row).step_at(seq) for row in sorted(self.rows_at(seq))]
 
     def reopening_steps(self, seq: int) -> Iterator[BookingStep]:
         """Yield a step for each dismissed denial that returns at event `seq`, the first of an import's undo."""

@@ -9,7 +9,9 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.directory.events import PersonRemoved
+from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.instructors import carry_instructors, taught_meetings
+from projections.rooms.domain.periods import union
 from projections.rooms.domain.requirements import NamedTexts, Requirements
 from projections.rooms.domain.term_rules import DECLINED, REQUESTER_ROLE, Rejection, owner_of
 from projections.rooms.history.booking import Booking, BookingStep
@@ -113,31 +115,37 @@ def _find_last_removal(history: RequestHistory, account: str, _generation: int) 
 def has_reason_for_lecturer(history: RequestHistory, step: BookingStep, account: str) -> bool:
     """Return whether staff wrote a step's reason about a lecturer's request, or a meeting that they taught then."""
     step = history.booking(step.after.row).step_at(step.seq)  # a view may lack accounts or meetings
-    return _has_own_reason(history, step) and (account == step.after.owner or _was_taught_by(step, account))
-
-
-def _was_taught_by(step: BookingStep, account: str) -> bool:
-    effect = step.effect()
-    old = effect.old_requirements
-    # If the step also changes instructors, its added meetings count as those of the previous ones.
-    carried = carry_instructors(old, effect.requirements, effect.calendar)
-    for requirements, groups in ((old, effect.removed), (old, effect.moved), (carried, effect.added)):
-        if any(group.when.times.overlaps(taught_meetings(requirements, account)) for group in groups):
-            return True
-    return False
-
-
-def _has_own_reason(history: RequestHistory, step: BookingStep) -> bool:
-    """Return whether staff wrote a step's reason about this booking. That of a closure or swap may concern others."""
     booking = step.after
-    if step.role == REQUESTER_ROLE:
+    if step.role == REQUESTER_ROLE or step.kind not in ("Rejected", "Corrected", "Released"):
         return False
     if step.kind == "Rejected":
-        return booking.rejection is not None and booking.rejection.cause == DECLINED
-    if step.kind == "Corrected":
-        closes_rooms = any(change.seq == step.seq for change in booking.term.closure_changes)
-        return not closes_rooms and len(history.steps_at(step.seq)) == 1
-    return step.kind == "Released"
+        return booking.rejection is not None and booking.rejection.cause == DECLINED and account == booking.owner
+    return account in lecturers_who_read_reason(
+        booking.owner,
+        step.effect(),
+        booking_count=len(history.rows_at(step.seq)),
+        changes_closures=any(change.seq == step.seq for change in booking.term.closure_changes),
+    )
+
+
+def lecturers_who_read_reason(
+    owner: str, effect: BookingEffect, *, booking_count: int = 1, changes_closures: bool = False
+) -> set[str]:
+    """Return the accounts that may read the reason of staff for a change to a booking, which `owner` requested.
+
+    The change may be logged or only previewed. The reason for a closure or a swap may concern other people.
+    """
+    if changes_closures or booking_count != 1:
+        return set()
+    readers, old = {owner} if owner else set(), effect.old_requirements
+    # If the change also assigns instructors, its added meetings count as those of the previous ones.
+    carried = carry_instructors(old, effect.requirements, effect.calendar)
+    for requirements, groups in ((old, effect.removed), (old, effect.moved), (carried, effect.added)):
+        changed_times = union(group.when.times for group in groups)
+        for account in requirements.instructors:
+            if changed_times.overlaps(taught_meetings(requirements, account)):
+                readers.add(account)
+    return readers
 
 
 def withhold_notes(history: RequestHistory, reader: Reader, event: dict[str, Any]) -> None:

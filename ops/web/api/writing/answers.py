@@ -87,7 +87,7 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
     record = partial(call.record_in_audit_trail, "answered a proposal", transaction=transaction_id, accept=body.accept)
     response = require_result(await api.commands.decide(faculty_id, answer, record, call.person))
     assert isinstance(response, Res), "an answer ends a proposal"
-    return await build_request_result(api, faculty_id, response)
+    return await build_request_result(call, faculty_id, response)
 
 
 async def answer_requests_in_list(call: Call, body: AnswerList) -> AnswerOutcomes:
@@ -116,7 +116,7 @@ async def _answer_request(call: Call, booking: Booking, body: HoldAnswer) -> Req
     response = answer.reply
     if answer.outcome == APPROVED_NOT_MOVED or not isinstance(response, Res):  # the last reply is that of the move
         response = Res(booking.transaction_id, ACCEPTED)
-    result = await build_request_result(call.api, booking.faculty_id, response)
+    result = await build_request_result(call, booking.faculty_id, response)
     result.owner, result.receipt = booking.owner, to_api_receipt(answer.reply.receipt)
     if result.status == ACCEPTED:
         result.rooms = list(booking.term.catalog.names(tuple(chain(*booking.at(call.api.history.seq).rooms))))

@@ -133,7 +133,7 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     response = require_result(await api.commands.send_room_request(faculty_id, request, record, call.person))
     if response.status == ACCEPTED:
         response = response._replace(reason=ignored_requirements_warning(request, response))
-    return await build_request_result(api, faculty_id, response)
+    return await build_request_result(call, faculty_id, response)
 
 
 def faculty_id_from_path(api: ApiContext, parameters: RequestPath) -> int:
@@ -207,7 +207,7 @@ async def _send_reserve(call: Call, reserve: Reserve, act: str) -> RequestResult
     record = partial(call.record_in_audit_trail, act, faculty=faculty_id, transaction=reserve.transaction_id)
     reply = await api.commands.decide(faculty_id, reserve, record, call.person)
     if not isinstance(reply, Proposal):
-        return await build_request_result(api, faculty_id, require_result(reply))
+        return await build_request_result(call, faculty_id, require_result(reply))
     if await wait_for_request_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
         raise not_yet_readable_error()
     rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc_datetime(reply.deadline_us)
@@ -223,7 +223,8 @@ async def _send_reserve(call: Call, reserve: Reserve, act: str) -> RequestResult
     return _add_dates_to_result(result, booked_times(reply.fit, _term_calendar(api, reserve.term)))
 
 
-async def build_request_result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
+async def build_request_result(call: Call, faculty_id: int, response: Res) -> RequestResult:
+    api = call.api
     await wait_until_readable(api, response.receipt.seq if response.receipt else 0)
     bookings = api.history.bookings_with_id(response.transaction_id, faculty_id)
     booking = bookings[-1] if bookings else None
@@ -241,7 +242,7 @@ async def build_request_result(api: ApiContext, faculty_id: int, response: Res) 
         receipt=to_api_receipt(response.receipt),
         until=None,
     )
-    if booking and (rejection := booking.rejection):
+    if booking and (rejection := call.person.reader.view(booking).rejection):
         # The servers' reply is the same for every cause, which only the event records.
         result.reason = get_translations("en")(f"story.request_{rejection.cause}", reason=rejection.reason)
     if response.status != ACCEPTED or booking is None:

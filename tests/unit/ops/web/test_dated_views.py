@@ -239,11 +239,10 @@ def test_log_and_chat_describe_cancellations_releases_and_unsatisfiable_rows(cam
     assert site.announcement().splitlines() == [
         "algebra (Rings) does not meet March 15, 8:00–10:00",
         "algebra (Rings) now meets March 16, 9:00–10:00: A1",
-        "Reason: test",
     ]
     assert "no longer meets March 15, 8:00–10:00" in site.text("/registro")
     release(campus)
-    assert site.announcement() == "algebra (Rings) no longer meets from March 10\nReason: ended"
+    assert site.announcement() == "algebra (Rings) no longer meets from March 10"
     assert "no longer uses A1 from March 10" in site.text("/registro")
     campus.book("choir", seats=500, origin=(("key", "choir"),))
     assert site.announcement().startswith("No room is suitable for choir")

@@ -36,8 +36,10 @@ from ops.web.views.selected_meeting import require_booking_from_url
 from projections.rooms.commands import RELEASED
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.ended_meetings import with_altered_past
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.history.store import CONFIRMED
 from projections.rooms.queries.request_schedules import room_ids_of
+from projections.rooms.queries.visibility import lecturers_who_read_reason
 
 
 def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageRoute]:
@@ -53,9 +55,12 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             selections.get(fields["elegidas"]) or () if "elegidas" in fields else fields.getlist("aula") or room_ids
         )
         state, translate = booking.to_state(), translations_for(request)
+        # The form can still be changed to release past meetings too, so their lecturers count as readers.
+        whole_release = effect_between(state, state._replace(released=ALWAYS))
         return render_template(
             request,
             "rooms/release.html",
+            reason_readers=lecturers_who_read_reason(booking.owner, whole_release),
             booking=booking,
             room_ids=room_ids,
             chosen=[room for room in room_ids if room in selected_rooms],

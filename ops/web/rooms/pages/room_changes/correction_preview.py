@@ -129,6 +129,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
                 title, DatedTimes(correction_times(command._replace(since=""), calendar), (), calendar), translate
             ),
             warnings=previews.warnings(pending_correction, translate),
+            reason_readers=previews.reason_readers(pending_correction),
             scope_note=_scope_note(command, translate),
             closures=list(closures_in_words(command, calendar, translate)),
             unplaced=[row for row in rows if row.unplaced_dates],
@@ -261,6 +262,8 @@ def _render_meeting_preview(
         request,
         "rooms/meeting_preview.html",
         warnings=previews.warnings(pending_correction, translate),
+        reason_readers=previews.reason_readers(pending_correction),
+        has_headcount=any(booking.headcount for booking, _ in previews.changed_bookings(pending_correction)),
         pending=pending_correction,
         kind=origin.kind,
         title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),

@@ -143,11 +143,11 @@ def test_each_change_is_announced_in_the_readers_language(
     moved = (Change(1, group, "A1", "A4") for group in ("01", "02", "03"))
     driver.do(Correct("c1", TERM, ANA, "flood", ("A1",), (), (*moved, Change(1, "t2", "A2", ""))))
     assert announcements() == {
-        "Sistemas": "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood",
-        "Arte": "Arte: A2 released\nReason: flood",
+        "Sistemas": "Sistemas 01, 02, 03: A4 instead of A1",
+        "Arte": "Arte: A2 released",
     }
     driver.do(Release("01", 1, ANA, "canceled"))
-    assert announcements() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50\nReason: canceled"}
+    assert announcements() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50"}
     driver.allocate("t4", 1, 0, term="2026-1", fit=Requirements(group="Algebra 01"))
     assert announcements() == {"Sistemas": "In term 2026-1:\nAlgebra 01 has A1, all week"}
     driver.do(CloseTerm("2026-1", ANA))
@@ -156,8 +156,8 @@ def test_each_change_is_announced_in_the_readers_language(
     asyncio.run(announcer._fill_translation_cache())  # as after a start
     for earlier, in_english in (
         (
-            "Sistemas 01, 02, 03: A4 en lugar de A1\nMotivo: flood",
-            "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood",
+            "Sistemas 01, 02, 03: A4 en lugar de A1",
+            "Sistemas 01, 02, 03: A4 instead of A1",
         ),
         (
             "En el periodo 2026-1:\nSistemas 01 tiene A1, Lu 8:00–9:50",
