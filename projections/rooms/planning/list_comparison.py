@@ -44,7 +44,7 @@ from projections.rooms.planning.row_identity import RowIds
 from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
 from projections.rooms.planning.section_spelling import with_known_spellings
 from projections.rooms.planning.term_bookings import Outcomes, TermBooking, released_bookings, term_bookings, used_keys
-from projections.rooms.planning.unstated_fields import kept_values, with_kept_meanings
+from projections.rooms.planning.unstated_fields import is_in_exam_list, kept_values, with_kept_meanings
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -355,6 +355,8 @@ class ListComparison:
         merger = self._merger
         fields = merger.changed_fields(row, booking)
         if not fields:
+            if self._may_take_exam_from_class_list(row, booking):
+                return self._adopt_booking(row, booking, [])
             return self._compare_unchanged(row, booking)
         if self._options.replaces is False:
             return self._compare_without_replacing(row, booking, fields)
@@ -389,6 +391,12 @@ class ListComparison:
             return self._report_conflict(row, conflict, [booking], changes)
         comparison = self._change_booking(row, booking, imported, applied, changes)
         return comparison._replace(conflict=conflict) if conflicts else comparison
+
+    def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
+        allowed = self._context.faculty_ids
+        may_amend = self._options.replaces is not False and (allowed is None or booking.request.faculty_id in allowed)
+        return may_amend and booking.origin.is_beside_classes and is_in_exam_list(row)
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""
@@ -583,14 +591,14 @@ class ListComparison:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
         faculty_ids = {request.faculty_id for request in requests}
         faculty_ids.update(faculty_id for faculty_id, _ in self._context.unclear if faculty_id is not None)
-        activities = {is_short_event(row.origin.times) for row in rows}
+        has_classes = any(not is_short_event(row.origin.times) for row in rows)
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
             if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
                 continue
             if keys := self._unclear_keys(booking):
                 self.unclear += [(key, booking) for key in keys]
-            elif self._is_missing_from_list(booking, faculty_ids, activities):
+            elif self._is_missing_from_list(booking, faculty_ids, has_classes=has_classes):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours:
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
@@ -614,9 +622,7 @@ class ListComparison:
     def _unclear_by_source(self) -> dict[str, tuple[int | None, str]]:
         return {source_key(*key, is_short=is_short): key for key in self._context.unclear for is_short in (False, True)}
 
-    def _is_missing_from_list(
-        self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]
-    ) -> bool:
+    def _is_missing_from_list(self, booking: TermBooking, faculty_ids: Collection[int], *, has_classes: bool) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
         outcome, origin = booking.outcome, booking.origin
         if not self._pairing.is_from_this_list(booking) or not (
@@ -627,8 +633,9 @@ class ListComparison:
             return False
         if not outcome.fit.hours:
             return self._has_no_timed_rows and booking.request.key not in self._untimed_keys
-        # A list of exams says nothing about classes, and one faculty's list nothing about another's sections.
-        is_covered = is_short_event(origin.times) in activities or (origin.is_beside_classes and False in activities)
+        # Lists of classes and of exams say nothing about each other, nor one faculty's list about another's sections.
+        is_from_class_list = origin.is_beside_classes or not is_short_event(origin.times)
+        is_covered = is_from_class_list == has_classes and not self._has_no_timed_rows
         has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
         return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
 

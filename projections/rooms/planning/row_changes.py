@@ -22,7 +22,7 @@ from projections.rooms.planning.row_dates import (
 from projections.rooms.planning.row_instructors import RowInstructors
 from projections.rooms.planning.row_pairing import ListRow
 from projections.rooms.planning.term_bookings import TermBooking
-from projections.rooms.planning.unstated_fields import keeps_dates, states_field, with_kept_meanings
+from projections.rooms.planning.unstated_fields import is_in_exam_list, keeps_dates, states_field, with_kept_meanings
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state.term import Term
 
@@ -254,7 +254,7 @@ class RowMerger:
             accounts=new.accounts if ACCOUNTS in fields else old.accounts,
             row_id=new.row_id or old.row_id,
             replaces=old.replaces,
-            is_beside_classes=new.is_beside_classes or is_short_class,
+            is_beside_classes=new.is_beside_classes or (is_short_class and not is_in_exam_list(row)),
             name=row.names[0] if SECTIONS in fields else old.name,
             room=new.room if ROOM in fields else old.room or new.room,
             room_counts=row.request.room_counts if old.room_counts and ROOMS in fields else old.room_counts,

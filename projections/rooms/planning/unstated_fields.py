@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from projections.rooms.domain.origin import FIELD_BY_MEANING, MEANS_WEEKS, Origin
+from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import Listed
 from projections.rooms.planning.term_bookings import TermBooking
@@ -29,6 +30,11 @@ def keeps_dates(row: Listed, booking: Listed) -> bool:
 def is_exam(origin: Origin) -> bool:
     """Return whether a booking came from a list of exams, as opposed to a class with few weeks."""
     return is_short_event(origin.times) and not origin.is_beside_classes and MEANS_WEEKS not in origin.meanings
+
+
+def is_in_exam_list(row: Listed) -> bool:
+    """Return whether a row has one date and its list no weekly row. A short course alone in a list is still a class."""
+    return is_exam(row.origin) and is_single_date(row.origin.times)
 
 
 def kept_values(row: Listed, booking: TermBooking) -> dict[str, Any]:

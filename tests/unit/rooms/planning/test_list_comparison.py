@@ -201,6 +201,54 @@ def test_last_exam_of_a_list_of_classes_and_exams_is_missing(registrar):
     assert registrar.kinds() == ["unchanged", "Law A"]
 
 
+COURSES, EXAMS = "Art,A,30,Mo 8-10,\nInduction,A,30,Tu 8-10,1-2\n", "Art,A,30,Fr 9-12,15-15\nLaw,A,30,Th 9-12,15-15\n"
+
+
+def send_and_release(registrar, rows):
+    """Return the names of the missing sections."""
+    registrar.send(rows, WEEKS, releases_missing=True)
+    return [row.name for row in registrar.report.missing_bookings]
+
+
+def test_separate_lists_of_classes_and_exams_release_only_their_own_rows(registrar):
+    assert [send_and_release(registrar, rows) for rows in (COURSES, EXAMS) * 2] == [[]] * 4
+    assert send_and_release(registrar, COURSES.splitlines()[0]) == ["Induction A"]
+    assert send_and_release(registrar, EXAMS.splitlines()[0]) == ["Law A"]
+
+
+def test_mixed_list_releases_its_exams_but_not_those_of_another_list(registrar):
+    for rows in ("Zoo,A,30,We 9-12,15-15", COURSES + EXAMS):
+        assert send_and_release(registrar, rows) == []
+    assert send_and_release(registrar, COURSES + EXAMS.splitlines()[0]) == ["Law A"]
+
+
+@pytest.mark.parametrize("exams", [EXAMS, EXAMS.replace("30", "25")], ids=["same", "changed"])
+def test_exams_keep_their_bookings_if_they_move_to_a_list_of_their_own(registrar, exams):
+    registrar.send(COURSES + EXAMS, WEEKS)
+    assert send_and_release(registrar, exams) == []
+    seq = registrar.seq
+    assert [send_and_release(registrar, rows) for rows in (COURSES, exams, COURSES)] == [[]] * 3
+    assert (registrar.seq, registrar.count("Reserved")) == (seq, 4)
+    assert send_and_release(registrar, exams.splitlines()[0]) == ["Law A"]
+
+
+def test_exams_that_leave_a_mixed_list_first_are_released_only_once(registrar):
+    registrar.send(COURSES + EXAMS, WEEKS)
+    assert send_and_release(registrar, COURSES) == ["Art A", "Law A"]
+    assert [send_and_release(registrar, rows) for rows in (EXAMS, COURSES) * 2] == [[]] * 4
+    assert len(registrar.rooms()) == 4
+
+
+def test_short_course_that_is_sent_alone_stays_a_class(registrar):
+    assert [send_and_release(registrar, rows) for rows in (COURSES, COURSES.splitlines()[1], EXAMS)] == [[]] * 3
+
+
+def test_sender_who_may_not_amend_bookings_leaves_exams_in_their_list(registrar):
+    registrar.send(COURSES + EXAMS, WEEKS)
+    registrar.send(EXAMS, WEEKS, faculty_ids=frozenset())
+    assert registrar.kinds() == ["unchanged"] * 2
+
+
 def test_exam_that_is_over_is_neither_moved_nor_missing(registrar):
     registrar.send("Art,A,30,Th 14-16,4-4", WEEKS)
     registrar.send("Art,A,30,Fr 9-12,15-15", WEEKS, since="2026-11-02")
