@@ -180,7 +180,8 @@ def erase(
       aulario people erase ana@example.edu --name "Ana Ruiz" --name "Ruiz, Ana" --dir cluster
       aulario people erase --file leavers.csv --dir cluster
     """
-    from ops.services.erasure.order import plan_erasures, read_people, require_erasable_configuration  # slow
+    from ops.services.erasure.order import plan_erasures, require_erasable_configuration  # slow
+    from ops.services.erasure.people_file import read_people
     from ops.services.erasure.preview import preview_erasure
 
     if bool(account) == bool(file) or (file and names):

@@ -3,7 +3,8 @@
 import pytest
 
 from ops.errors import OperationError
-from ops.services.erasure.order import plan_erasures, read_people
+from ops.services.erasure.order import plan_erasures
+from ops.services.erasure.people_file import read_people
 from tests.unit.imports.files import workbook
 from tests.unit.ops.erasure.campus import ANA, JUANA, ErasureCampus
 
@@ -20,6 +21,9 @@ def read(tmp_path, text, encoding="utf-8"):
     [
         f'{ANA},Ana Muñoz\n{ANA},"Muñoz, Ana"\n{JUANA}',
         f"Nombre;Correo\r\nAna Muñoz;Ana@Example.edu\r\n\r\nMuñoz, Ana; {ANA}\r\nn/a;{JUANA}\r\n",
+        f"Leavers, 2026\nFrom personnel\n\naccounts;instructor\n{ANA};Ana Muñoz\n{ANA};Muñoz, Ana\n{JUANA};",
+        f'Leavers\n{ANA},Ana Muñoz\n{ANA},"Muñoz, Ana"\n{JUANA}',
+        f"Nombre y apellidos;Username;Office\nAna Muñoz;{ANA};\nMuñoz, Ana;{ANA};\n;{JUANA};",
         f"Email\tFull name\n{ANA}\tAna Muñoz\n{ANA}\tMuñoz, Ana\n{JUANA}\t\t\n",
     ],
 )
@@ -35,6 +39,15 @@ def test_file_may_have_only_addresses(tmp_path):
     ("text", "message"),
     [
         (f"Email,Department\n{ANA},Physics", "line 1.*Department; remove other columns"),
+        *(
+            (f"Username,{title}\n{ANA},Ana", f"column 2 a full name: {title}; remove other columns")
+            for title in ("Department", "First name", "Surname", "Last name", "Department name", "Apellidos")
+        ),
+        (f"Leavers\nDepartment,\nPhysics,{ANA}", "line 2.*column 1"),
+        (f"Email,Name,Department\n{JUANA},Juana Gil,\n{ANA},,Physics", "column 3.*Department"),
+        (f"Email,Name\n{ANA},,Physics", "column 3.*no title"),
+        (f"Email\njuana\n{ANA}", "line 2 is not an address"),
+        (f"Sent by {JUANA}\nEmail\n{ANA}", "line 1 is not an address"),
         (f"Email,First name,Last name\n{ANA},Ana,Muñoz", "full name"),
         (f"Email,Name\n{ANA},Muñoz, Ana", "line 2.*quotes"),
         (f"{ANA},Ana Muñoz\njuana,Juana Gil", "line 2 is not an address"),
@@ -45,6 +58,11 @@ def test_file_may_have_only_addresses(tmp_path):
 def test_file_that_could_erase_other_words_or_miss_someone_is_refused(tmp_path, text, message):
     with pytest.raises(OperationError, match=message):
         read(tmp_path, text)
+
+
+@pytest.mark.parametrize("header", ["", "Login\n", "Leavers, 2026\n\nEmail\n", "Leavers; autumn\n"])
+def test_one_column_of_addresses_suffices(tmp_path, header):
+    assert read(tmp_path, f"{header}{ANA}\r\n{JUANA}\r\n") == {ANA: [], JUANA: []}
 
 
 def test_filtered_workbook_is_refused(tmp_path):

@@ -1,0 +1,92 @@
+"""Internal: read whom to erase from a CSV file or workbook."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import takewhile
+from typing import IO, Final
+
+from es.name_validation import clean_text
+from ops.errors import USAGE, OperationError
+from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.tables import Row, read_candidate_tables, read_content
+from ops.lists.tables.cells import is_placeholder, word_set, words_in
+from ops.text.formatting import printable_text
+from projections.rooms.domain.accounts import account_of
+
+PEOPLE_MAX: Final = 5_000
+
+_ADDRESS_WORDS: Final = word_set("email emails mail address addresses account accounts username correo cuenta")
+_NAME_WORDS: Final = word_set(
+    "name names fullname displayname nombre nombres full display legal preferred completo of the s de del and y "
+    "person persona employee empleado staff member leaver instructor lecturer teacher professor profesor docente"
+)
+_NAME_PART_WORDS: Final = word_set("first given last family surname apellido apellidos")
+
+
+def read_people(file: IO[bytes]) -> dict[str, list[str]]:
+    """Return the names of each account in a table whose rows have an address and at most one name."""
+    try:
+        tables = read_candidate_tables(read_content(file), allows_one_column=True).tables
+    except InvalidImportFile as error:
+        raise OperationError(f"{file.name}: {error}", USAGE) from None
+    if len(tables) > 1 and tables[0].sheet is not None:
+        raise OperationError(f"{file.name} has several sheets; save only the one with the people to erase", USAGE)
+    table = max(tables, key=lambda table: sum(any(map(account_of, row.cells)) for row in table.rows))
+    if any(row.is_hidden for row in table.rows):  # such as all staff, filtered by who has left
+        raise OperationError(f"{file.name} has hidden rows; copy the people to erase into a new file", USAGE)
+    header, rows = _split_header(table.rows)
+    people: dict[str, list[str]] = {}
+    for row in rows:
+        texts = _texts_by_column(row)
+        cells = list(texts.values())
+        accounts = list(filter(None, map(account_of, cells)))
+        if len(cells) > 2 or len(accounts) != 1:
+            raise OperationError(
+                f"{file.name}: line {row.line} is not an address and a full name: {printable_text(' | '.join(cells))}; "
+                "remove other columns, use one row for each spelling, and put quotes around a name with a comma",
+                USAGE,
+            )
+        for column, text in texts.items():
+            if header and not account_of(text):
+                _require_name_column(file.name, header, column)
+        for account in accounts:
+            people.setdefault(account, []).extend(cell for cell in cells if not account_of(cell))
+    if not 0 < len(people) <= PEOPLE_MAX or table.is_truncated:
+        raise OperationError(f"{file.name} has no addresses or too many; list 1 to {PEOPLE_MAX} people", USAGE)
+    return people
+
+
+def _texts_by_column(row: Row) -> dict[int, str]:
+    return {column: text for column, text in enumerate(map(clean_text, row.cells)) if not is_placeholder(text)}
+
+
+def _split_header(rows: Sequence[Row]) -> tuple[Row | None, Sequence[Row]]:
+    """Return the header, if any, and the rows below it. The rows above it are the file's title."""
+    leading = list(takewhile(lambda row: "@" not in "".join(row.cells), rows))
+    # A row below a recognized header is a person whose address is missing, and must not be skipped.
+    recognized = [index for index, row in enumerate(leading) if any(map(_is_known_title, row.cells))]
+    index = recognized[-1] if recognized else len(leading) - 1
+    return leading[index] if leading else None, rows[index + 1 :]
+
+
+def _is_known_title(title: str) -> bool:
+    return _is_full_name_title(title) or not _ADDRESS_WORDS.isdisjoint(words_in(title))
+
+
+def _is_full_name_title(title: str) -> bool:
+    words = set(words_in(title))
+    joins_parts = bool(words & {"and", "y"}) or {"first", "last"} <= words
+    return bool(words) and words <= (_NAME_WORDS | _NAME_PART_WORDS if joins_parts else _NAME_WORDS)
+
+
+def _require_name_column(file_name: str, header: Row, column: int) -> None:
+    """Refuse a column that may hold departments or first names, which would be erased from everyone's texts."""
+    titles = _texts_by_column(header)
+    # A single text above another column is the file's title, or that of the addresses.
+    if not _is_full_name_title(title := titles.get(column, "")) and (title or len(titles) > 1):
+        raise OperationError(
+            f"{file_name}: line {header.line} does not call column {column + 1} a full name: "
+            f"{printable_text(title) or 'it has no title'}; remove other columns, or give it the title Name",
+            USAGE,
+        )
