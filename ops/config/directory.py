@@ -334,3 +334,10 @@ def read_process_ids(directory: Path) -> Mapping[str, Any]:
     except (FileNotFoundError, ValueError):
         return {}
     return processes if isinstance(processes, dict) else {}
+
+
+def list_directory_contents(directory: Path) -> list[Path]:
+    """Return the entries of a directory, if it exists, except the `lost+found` of a newly mounted disk."""
+    if not directory.is_dir():
+        return []
+    return sorted(path for path in directory.iterdir() if path.name != "lost+found")

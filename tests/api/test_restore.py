@@ -23,6 +23,7 @@ def test_feed_urls_work_after_a_restore_and_tokens_can_be_created_again(api, ter
     for secret in (token, active_url.path.removesuffix(".ics").rpartition("/")[2]):
         assert secret.encode() not in contents
 
+    (directory / "lost+found").mkdir(parents=True)  # as on a new disk
     output = aulario("restore", backup, "--dir", directory).stdout
     assert f"{active_feed.id}  program {term}" in output
     assert revoked_feed.id not in output

@@ -32,7 +32,7 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.application_lookup import initial_principals
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path
+from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, list_directory_contents
 from ops.config.machines import ClusterMachine, config_with_hosts, list_machines
 from ops.config.sample_faculties import sample_faculty_names
 from ops.config.time_zone import set_display_zone
@@ -54,7 +54,7 @@ from projections.rooms.directory.people import Person
 
 @click.command()
 @click.argument("target", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.option("--dir", "directory", type=DIRECTORY, required=True, help="The new cluster's directory. Must not exist.")
+@click.option("--dir", "directory", type=DIRECTORY, required=True, help="The new cluster's directory, new or empty.")
 @click.option("--at", type=LOG_POINT, help="Restore only up to this event, or the end of this day, minute or second.")
 @machine_option
 @certificate_option
@@ -85,7 +85,7 @@ def restore(
     """
     https_files = certificate_files(certificate, key)
     directory = directory.absolute()
-    if directory.exists() and any(directory.iterdir()):
+    if list_directory_contents(directory):
         raise OperationError(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
     complete = read_completion_marker(target)
     verify_copy(target / LOG, complete.cluster_id, complete)

@@ -18,7 +18,7 @@ from ops.cluster.systemd_units import describe_installation, write_units
 from ops.commands.terminal.options import FILE_THERE, directory_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.command_lines import pasteable_command, pasteable_option
-from ops.config.directory import config_path
+from ops.config.directory import config_path, list_directory_contents
 from ops.config.local_servers import is_local_host
 from ops.config.machines import ClusterMachine, check_reachable_address, machine_of_directory
 from ops.config.sample_faculties import sample_faculty_names
@@ -79,10 +79,8 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
 
 
 def _list_existing_entries(directory: Path) -> list[Path]:
-    """Return a directory's entries, except bundles and the `lost+found` of a newly mounted disk."""
-    if not directory.is_dir():
-        return []
-    return sorted(path for path in directory.iterdir() if path.suffix != bundle.SUFFIX and path.name != "lost+found")
+    """Return a directory's contents, except bundles."""
+    return [path for path in list_directory_contents(directory) if path.suffix != bundle.SUFFIX]
 
 
 def _require_empty_directory(directory: Path) -> None:
