@@ -192,8 +192,11 @@ class Client(Log):
             if arguments[name] == default:  # older clusters refuse these arguments
                 del arguments[name]
         if isinstance(rows, str | os.PathLike):
+            from ops.lists.files.tables import read_content  # slow to import
+
             try:
-                arguments["file"] = b64encode(Path(arguments.pop("rows")).read_bytes()).decode()
+                with Path(arguments.pop("rows")).open("rb") as file:
+                    arguments["file"] = b64encode(read_content(file)).decode()
             except (OSError, ValueError) as error:
                 raise InvalidArgument(f"rows: could not read the file: {error}") from None
         if plan:

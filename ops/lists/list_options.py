@@ -45,6 +45,10 @@ class TermDetails(NamedTuple):
     """The faculty id and name of each program for which an import booked meeting times."""
     imported_sections: frozenset[tuple[int, str]] = frozenset()
     """The faculty id and name of each section that has a request."""
+    listed_sections: frozenset[tuple[int, str]] = frozenset()
+    """Those of `imported_sections` that were not released for leaving their list."""
+    booked_lists: frozenset[tuple[int, bool]] = frozenset()
+    """The faculties that have bookings under the list's name, each with whether they are from a list of exams."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,13 @@ from typing import Final, NamedTuple
 
 from ops.lists.advice import with_checked_sheet_advice
 from ops.lists.courses.booked_parts import divide_like_bookings
-from ops.lists.courses.cross_listing import SectionGroup, build_combined_request, find_cross_listed_groups, is_clash
+from ops.lists.courses.cross_listing import (
+    SectionGroup,
+    build_combined_request,
+    find_cross_listed_groups,
+    find_new_groups_by_titles,
+    is_clash,
+)
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.overlapping_rows import merge_overlaps
 from ops.lists.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
@@ -29,13 +35,14 @@ from ops.lists.request_builder import RequestBuilder
 from ops.lists.request_import import CrossListing as CrossListing
 from ops.lists.request_import import RequestImport as RequestImport
 from ops.lists.request_import import with_first_preference, with_named_room
+from ops.lists.request_rows import CROSS_LISTING, SECTIONS, WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from ops.lists.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
-from ops.lists.request_rows import SECTIONS, WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from ops.lists.request_table import find_request_table
 from ops.lists.tables.columns import (
     DAYS,
     FROM,
     HOURS,
+    ROOM,
     cache_by_cells,
     truncate_for_message,
 )
@@ -181,6 +188,11 @@ def _read_source(
         result = replace(result, read_by_room=read_by_room)
     if not has_hours or not options.cross_listing:
         return result
+    if options.columns and not (table.extra_column_indexes(CROSS_LISTING) or table.extra_column_indexes(ROOM)):
+        groups = find_new_groups_by_titles(table, sections, options.details, room_finder)
+        # These columns are marked as unused, so nothing is combined unless the user asks for it.
+        details = options.details._replace(cross_listed_sections=frozenset())
+        return _apply_cross_listings(result, groups, sections, builder, details)
     groups = find_cross_listed_groups(table, sections, options.details, room_finder)
     return _apply_cross_listings(result, groups, sections, builder, options.details)
 

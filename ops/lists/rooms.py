@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
@@ -154,6 +155,7 @@ def read_rooms(
     if header is not None:
         kept = kept._replace(record=earlier.record, roles=chosen_roles)
         _note_kept_answers(header, kept, parser)
+        _note_rooms_skipped_by_kept_meanings(whole_table, answers, parser.notes)
         if header.has_titles and any(column.title for column in table.columns):
             change = _answers_to_save(header, kept, whole_table, type_meanings)
     elif directory is not None and (any(answers) or kinds):
@@ -198,6 +200,15 @@ def _note_kept_answers(header: ListHeader, kept: KeptAnswers, parser: _RoomRowPa
     answered = {*map(value_key, names), *(key for key, role in kept.roles.items() if role != IGNORED)}
     for key in sorted(answered.difference(header.keys)):
         parser.problems.add("missing_room_column", header.name_of(key))
+
+
+def _note_rooms_skipped_by_kept_meanings(table: DetectedTable, answers: Answers, notes: Diagnostics) -> None:
+    """Warn of these rooms, because the meaning may have been given for another term."""
+    given = {(value_key(column), value_key(value)) for column, value, _ in answers.meanings}
+    counts = Counter(row.meaning.skipped_by for row in table.rows if row.meaning.skipped_by)
+    for (column, value), count in counts.items():
+        if given.isdisjoint((value_key(column), key) for key in (value_key(value), OTHER_VALUES)):
+            notes.add("kept_skip", column, value, str(count))
 
 
 def _answers_to_save(

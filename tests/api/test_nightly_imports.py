@@ -1,5 +1,6 @@
 """A list that was imported with meanings is sent again every night, with other columns and by other means."""
 
+import json
 from functools import cache
 from urllib.parse import urlencode
 
@@ -285,6 +286,56 @@ def test_result_of_a_file_has_lines_and_notes(system, api):
         result = client.import_sections(system.writer.term, str(system.file), faculty=1)
     assert [(each.id, each.line, each.change) for each in result.sections] == [("9001", 2, "new"), (None, 3, "unclear")]
     assert any(note.startswith("line 4") for note in result.notes)
+
+
+def preview_body(system, content, content_type):
+    path, headers = f"/terms/{system.writer.term}/sections?faculty=1&plan=true", {"Content-Type": content_type}
+    reply = system.writer.api.call("PUT", path, content, token=system.writer.token, headers=content_type and headers)
+    return reply.json.get("detail") or reply.json["sections"][0]["name"]
+
+
+@pytest.mark.parametrize(
+    ("name", "encoding", "content_type"),
+    [
+        ("Łódź", "utf-8", ""),
+        ("Łódź", "utf-8", "application/x-www-form-urlencoded"),
+        ("Łódź", "cp1250", 'text/csv; charset="Windows-1250"'),
+        ("Łódź", "utf-8", "text/plain; charset=windows-1250"),
+        ("Łódź", "utf-16", "text/csv; charset=windows-1250"),
+        ("L’été", "cp1252", "text/csv; charset=ISO-8859-1"),
+        ("Música", "cp1252", "text/csv; charset=utf-8"),
+        ("Música", "cp1252", "text/csv; charset=binary"),
+    ],
+)
+def test_file_is_read_as_clients_send_it(system, name, encoding, content_type):
+    assert preview_body(system, f"Course,Hours\n{name},Mo 8-10\n".encode(encoding), content_type) == name
+
+
+def test_charset_leaves_a_workbook_alone_and_other_bodies_are_named(system):
+    book = workbook([["Course", "Hours"], ["Art", "Mo 8-10"]])
+    assert preview_body(system, book, "application/octet-stream; charset=iso-8859-2") == "Art"
+    assert "multipart" in preview_body(system, b"--x\r\nCourse,Hours\r\n--x--", "multipart/form-data; boundary=x")
+    assert "expected JSON" in preview_body(system, b"Course,Hours\nArt,Mo 8-10\n", "application/json")
+    assert "expected `object`" in preview_body(system, b' [{"faculty": 1}]', "")
+
+
+def test_python_refuses_a_file_above_the_limit_without_reading_it_all(system, api):
+    with aulario.connect(api.directory) as client, pytest.raises(aulario.InvalidArgument, match="larger than 100 MB"):
+        client.import_sections(system.writer.term, "/dev/zero", faculty=1)
+
+
+@pytest.mark.parametrize("code", ["UNKNOWN_TERM", "TERM_CLOSED"])
+def test_term_that_refuses_the_whole_list_is_named_once_and_nothing_is_logged(system, api, code):
+    term = system.writer.term if code == "TERM_CLOSED" else system.writer.term.swapcase()
+    if code == "TERM_CLOSED":
+        api.run("term", "close", term, "--yes")
+    system.file.write_text("Faculty,Course,Hours\nOceanography,Tides,Mo 8-10\nOceanography,Reefs,Tu 8-10\n")
+    command = "import", system.file, "--term", term, "--dir", api.directory, "--add-faculties", "--yes"
+    seq, text, rows = system.writer.last_seq(), run_aulario(*command), run_aulario(*command, "-o", "json")
+    assert (text.returncode, rows.returncode, text.stdout, system.writer.last_seq()) == (1, 1, "", seq)
+    assert (text.stderr.count(term), "--term" in text.stderr) == (1, True)
+    results = [(row["line"], row["status"], row["code"]) for row in map(json.loads, rows.stdout.splitlines())]
+    assert results == [(2, "INVALID", code), (3, "INVALID", code)]
 
 
 def test_rows_take_any_content_type_but_no_options_of_files(system, api, writer):

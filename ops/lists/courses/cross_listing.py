@@ -7,16 +7,18 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import lru_cache, partial
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from ops.lists.ambiguous_columns import is_place_title
+from ops.lists.courses.extra_columns import detect_extra_columns
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.sections import ImportedSection, is_room_name
 from ops.lists.files.tables import Row
 from ops.lists.list_options import TermDetails
-from ops.lists.request_rows import ACCOUNTS, CROSS_LISTING, INSTRUCTOR, ParsedRequestRow
+from ops.lists.request_rows import ACCOUNTS, CROSS_LISTING, INSTRUCTOR, STATUS, ParsedRequestRow
 from ops.lists.tables.cells import is_placeholder, means_no, words_in
 from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at
 from ops.lists.tables.table_detection import DetectedTable
@@ -70,6 +72,21 @@ def find_cross_listed_groups(
                     is_declared = len({declared_group.get(index, index) for index in members}) == 1
                     groups.append(SectionGroup(members, capacity, is_declared))
     return sorted(groups, key=lambda group: min(group.members))
+
+
+def find_new_groups_by_titles(
+    table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
+) -> list[SectionGroup]:
+    """Return the groups with a new section that the columns marked `-` in `--columns` link.
+
+    Scripts from before the role `cross_listing` existed had to mark its column in this way.
+    """
+    # A column of rooms that says `Online` counts as a status, but still names rooms.
+    extras = {index: role for index, role in table.extra_fields.items() if role != STATUS}
+    titled = detect_extra_columns(replace(table, extra_fields=extras), has_hours=True, lacks_ends=False)
+    keys = [(section.parsed_row.faculty_id, _section_name(section)) for section in sections]
+    groups = find_cross_listed_groups(titled, sections, term, room_finder)
+    return [group for group in groups if any(keys[index] not in term.listed_sections for index in group.members)]
 
 
 def _section_name(section: ImportedSection) -> str:

@@ -53,6 +53,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "outside_domain": "an address at {0} is outside the university's domains ({1}): check its spelling",
     "many_accounts": "the accounts are ignored: list at most {0} for a section",
     "accounts_need_upgrade": "column {0} is ignored: accounts can be stored only after aulario upgrade finish",
+    "su_is_sunday": "SU is read as Sunday alone; for Saturday and Sunday, write S U",
     "early_meeting": "a meeting starts before 06:00: check its times",
     "long_meeting": "a meeting lasts more than eight hours: check its times",
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
@@ -168,6 +169,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "new_value": "{1} has no meaning yet in column {0}: say what it means",
     "no_common_week": "the row's weeks or dates are outside the weeks that its values mean: correct either",
     "skipped_value": "skipped: column {0} says {1}",
+    "kept_skip": "a meaning kept from an earlier import leaves out {2} of the rooms, because column {0} says {1}",
     "kept_meanings": "using the meanings kept from an earlier import for {0}",
     "kept_columns": "using the columns kept from an earlier import",
     "other_columns": "the roles kept for {0} are not used, because this list's faculties do not all share them: "
@@ -201,7 +203,7 @@ WARNINGS: Final = frozenset((
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
-    "outside_domain", "unused_column",
+    "outside_domain", "unused_column", "kept_skip", "su_is_sunday",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

@@ -6,10 +6,12 @@ not UTF-8 is detected.
 
 from __future__ import annotations
 
+import codecs
 import csv
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from types import MappingProxyType
 from typing import IO, Final, NamedTuple
 
@@ -232,6 +234,23 @@ def read_candidate_tables(
     if not any(table.regular_row_count for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
     return DecodedFile(tables, first_non_utf8_line)
+
+
+def convert_to_utf8(data: bytes, charset: str) -> bytes:
+    """Convert text from the charset that its sender declared, unless its bytes show another encoding.
+
+    Many clients declare a charset regardless of the file, so one that is unknown or does not fit is ignored.
+    """
+    if not charset or data.startswith((*_SPREADSHEET_MAGIC, codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data
+    with suppress(UnicodeDecodeError):
+        data.decode()
+        return data
+    try:
+        # As in browsers, Latin-1 means Windows-1252, which adds characters such as the euro sign.
+        return data.decode(WESTERN if codecs.lookup(charset).name == "iso8859-1" else charset).encode()
+    except (LookupError, ValueError):
+        return data
 
 
 def _decode(data: bytes) -> tuple[str, int | None]:

@@ -162,6 +162,8 @@ class RowTimesParser:
             yield "early_meeting"
         if any((end - start) * SLOT_MINUTES > LONGEST for start, end in times):
             yield "long_meeting"
+        if self._time_parser.has_unclear_su(self._cached_meeting_text(row)):
+            yield "su_is_sunday"
         if any(
             is_assumed_to_be_hours(cell_at(row, index), self._column_titles[index]) for index in self._duration_columns
         ):

@@ -111,6 +111,9 @@ class MeetingTimeParser:
         has_24_hours = any(int(meeting[hour]) > 12 for meeting in ranges for hour in (1, 4))
         self._earliest_start = _EARLY if lacks_pm and not has_24_hours else EARLIEST
 
+    def has_unclear_su(self, cell: str) -> bool:
+        return self._weekday_parser.has_unclear_su(_RANGE.sub(" ", _normalize(cell)))
+
     def read(self, cell: str, days: Sequence[int] = (), *, dash_is_range: bool = False) -> Hours:
         """Return the meeting times in a cell, or raise `TimeParseError`. `days` apply until the cell names any.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
@@ -176,6 +177,20 @@ class WeekdayParser:
         if len(set(days)) < len(days):
             raise TimeParseError("day_twice", text.strip(" ,;"))
         return days
+
+    def has_unclear_su(self, text: str) -> bool:
+        """Return whether a folded text has `SU`, which is read as Sunday, although the column has `S` and `U`."""
+        return self._has_weekend_initials and any("su" in self._english_codes(word) for word in self._split_words(text))
+
+    @cached_property
+    def _has_weekend_initials(self) -> bool:
+        codes = {code for word in self._word_counts for code in self._english_codes(word)}
+        # `S` alone also occurs beside `Th` and `Su`, but `R` for Thursday belongs to the system that has `U`.
+        return "u" in codes or {"r", "s"} <= codes
+
+    def _english_codes(self, word: str) -> Sequence[str]:
+        is_code = _parse_letter_code(word, "en") in self._days_by_word.get(word, ())
+        return re.findall("|".join(_LETTER_CODES["en"]), word) if is_code else ()
 
     def _days_of_word(self, word: str) -> Sequence[int]:
         meanings = sorted(self._days_by_word.get(word, ()))

@@ -45,6 +45,7 @@ from ops.lists.values.answer_lookup import (
 )
 from ops.lists.values.kept_tables import (
     count_booked,
+    has_bookings,
     has_times,
     identifying_roles,
     merges_new_sections,
@@ -125,13 +126,19 @@ def read_with_answers(
             earlier_tables.append(identifying_roles(suggest_roles(source, variant)))
     options_to_read = replace(options_to_read, earlier_tables=[*dict.fromkeys(filter(None, earlier_tables))])
     result, is_other_list = read(options_to_read), not found
+    # A guessed table protects the bookings that it made, so it must not stop a list that has none.
+    is_new_list = bool(earlier.table) and not has_bookings(result, options.details)
+    if is_new_list:
+        disputed_keys = [key for key in disputed_keys if any(each.columns or each.roles.get(key) for each in found)]
     if unused := [note.values[0] for note in notes if note.code == "unused_column"]:
         with suppress(InvalidImportFile):
             by_titles = read(title_options := with_roles(options, header, kept, given_roles))
+            merges_sections = merges_new_sections(result, by_titles, options.details)
             # The table is a similar list's if this one was booked by its titles, as before format level 5.
-            if is_other_list := count_booked(by_titles, options.details) > count_booked(result, options.details):
+            is_booked_by_titles = count_booked(by_titles, options.details) > count_booked(result, options.details)
+            if is_other_list := is_booked_by_titles or (merges_sections and is_new_list):
                 result, options_to_read, kept, notes = by_titles, title_options, kept._replace(table={}), []
-            elif merges_new_sections(result, by_titles, options.details):
+            elif merges_sections:
                 notes.append(Diagnostic("merged_sections", (", ".join(unused),)))
     result = result if kept.table or kept.columns or any(kept.roles.values()) else _with_name_note(result)
     notes += result.answer_notes
@@ -144,9 +151,8 @@ def read_with_answers(
     kept = kept._replace(roles=kept.roles | passed_on)
     # If every row still has its booking's name, only a similar list had these columns.
     is_booked = count_booked(result, options.details) == len(result.requests)
-    foreign = {
-        key: "" for key in missing_keys if is_booked and kept.table.get(key) in NAME_ROLES and not kept.roles[key]
-    }
+    guessed_keys = [key for key in missing_keys if not kept.roles[key]]
+    foreign = {key: "" for key in guessed_keys if is_new_list or (is_booked and kept.table.get(key) in NAME_ROLES)}
     notes += _describe_missing_columns(header, missing_roles | passed_on | foreign | given_roles, waiting)
     if present:
         notes.append(Diagnostic("kept_meanings", (", ".join(dict.fromkeys(name for name, _, _ in present)),)))

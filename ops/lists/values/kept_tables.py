@@ -33,6 +33,7 @@ from ops.lists.tables.table_detection import DetectedTable, find_table
 from ops.lists.values.column_meanings import with_meanings
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.import_ids import TransactionIds
+from projections.rooms.planning.row_dates import is_short_event
 
 _IDENTIFYING_ROLES: Final = (*NAME_ROLES, CRN, ROW_ID)
 _CUMULATIVE_ROLES: Final = (STATUS, SKIP_FLAG, DETAIL)
@@ -102,6 +103,13 @@ def with_kept_table(
 
 def count_booked(result: RequestImport, details: TermDetails) -> int:
     return sum((request.faculty_id, request.names[0]) in details.imported_sections for request in result.requests)
+
+
+def has_bookings(result: RequestImport, details: TermDetails) -> bool:
+    """Return whether a list has been imported into the term, whatever its rows were called then."""
+    times = [request.fit for request in result.requests if request.fit and request.fit.hours]
+    has_only_exams = bool(times) and all(map(is_short_event, times))
+    return any((request.faculty_id, has_only_exams) in details.booked_lists for request in result.requests)
 
 
 def merges_new_sections(by_table: RequestImport, by_titles: RequestImport, details: TermDetails) -> bool:

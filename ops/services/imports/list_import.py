@@ -32,9 +32,12 @@ from ops.services.imports.preview_mismatches import (
 from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
+from projections.rooms.commands import RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
+
+_TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
 
 REPLANS_MAX: Final = 5
 """How often an unattended import plans its remaining rows again. Then it sends them all."""
@@ -97,6 +100,16 @@ class ListImport:
     def exceeded_limit(self) -> ExceededLimit | None:
         """The limit that the import would exceed. If there is one, nothing may be sent."""
         return find_exceeded_limit(self.parsed_file.requests, None if self.preview is None else self.preview.rows)
+
+    @property
+    def term_refusal(self) -> Result | None:
+        """The result that every row would get because of the term, such as that it is not open. Then send nothing."""
+        if self.preview is None or self.preview.withdrawn_bookings:
+            return None
+        results = [row.result for row in self.preview.rows]
+        if len({(result.code, result.reason) for result in results}) == 1 and results[0].code in _TERM_REFUSALS:
+            return results[0]
+        return None
 
     def find_overwritten_corrections(self) -> list[str]:
         """Return the sections that the import would change or release, and that were corrected since its preview."""

@@ -37,11 +37,13 @@ class ListReader(NamedTuple):
     keeps_tables: bool = False
 
     @staticmethod
-    def for_term(history: RequestHistory | None, config: ClusterConfig | None, term: str) -> ListReader:
+    def for_term(
+        history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str = ""
+    ) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
         level = 0 if history is None else history.directory.format_level
         saved_answers = history.directory.import_answers if history is not None and level >= POSITIONS_LEVEL else None
-        details = term_details(history, config, term)
+        details = term_details(history, config, term, list_name)
         return ListReader(term, details, saved_answers, level >= SETTINGS_LEVEL, level >= TABLES_LEVEL)
 
     def read(

@@ -86,7 +86,7 @@ def import_sections(
     `get_actor` is called again after each plan, because roles may be revoked in the meantime. Raises Forbidden,
     InvalidInput or ImportRefused; after another OperationError, the same call continues the import.
     """
-    reader = log.query(partial(ListReader.for_term, config=config, term=sections.term))
+    reader = log.query(partial(ListReader.for_term, config=config, term=sections.term, list_name=sections.list_name))
     is_file = sections.file is not None
     if is_file:
         parsed_list = ParsedList(_read_file(reader, config, get_actor(), sections), {}, {})
@@ -114,7 +114,7 @@ def import_sections(
     if (limit := job.exceeded_limit) is not None:
         detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
         raise ImportRefused(detail, LIMIT_REACHED, "file" if is_file else f"sections[{limit.line - 1}]")
-    if sender is not None:
+    if sender is not None and job.term_refusal is None:
         on_send(len(job.requests))
         submission = job.prepare_submission(sender)
         job.send(submission, is_unattended=True)

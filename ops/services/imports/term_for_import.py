@@ -35,7 +35,9 @@ _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
 RoomRequest = TypeVar("RoomRequest", ProgramRequest, Reserve)
 
 
-def term_details(history: RequestHistory | None, config: ClusterConfig | None, term: str) -> TermDetails:
+def term_details(
+    history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str = ""
+) -> TermDetails:
     """Return a term's details from the log or, if it is not open or there is no log, from the configuration."""
     if history is None or term not in history.terms:
         assert config is not None
@@ -51,6 +53,8 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
     cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
     origins = defaultdict[tuple[int, str], list[tuple[Booking, Origin]]](list)
     timed_programs, sections = set[tuple[int, str]](), set[tuple[int, str]]()
+    listed_sections = set[tuple[int, str]]()
+    booked_lists = set() if list_name else _lists_without_origins(history, term)
     for booking, origin in _requests_for_row_matching(history, term).items():
         requirements = booking.requirements
         name = (origin and origin.name) or section_name(booking.program, requirements.group)
@@ -61,6 +65,9 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
                 origins[booking.faculty_id, name].append((booking, origin))
         if _release_or_dismissal_reason(booking) == ROW_MISSING:  # it only keeps a returning lab apart from its lecture
             continue
+        listed_sections.update((booking.faculty_id, name) for name in names)
+        if origin and origin.list_name == list_name:
+            booked_lists.add((booking.faculty_id, is_short_event(origin.times) and not origin.is_beside_classes))
         if origin and requirements.hours:
             timed_programs.add((booking.faculty_id, booking.sent_program))
             if origin.name:  # a later list may have renamed the course
@@ -88,7 +95,20 @@ def term_details(history: RequestHistory | None, config: ClusterConfig | None, t
         university_domains(config),
         frozenset(timed_programs),
         frozenset(sections),
+        frozenset(listed_sections),
+        frozenset(booked_lists),
     )
+
+
+def _lists_without_origins(history: RequestHistory, term: str) -> set[tuple[int, bool]]:
+    """Return the `booked_lists` of plain rows without times, and of imports by releases that recorded no origin."""
+    lists = set()
+    for booking in history.bookings(term, [CONFIRMED]):
+        if not booking.requirements.origin:
+            attribution = history.attribution(booking.number)
+            if attribution is None or attribution.import_id:
+                lists.add((booking.faculty_id, is_short_event(booking.requirements)))
+    return lists
 
 
 def _booked_part(booking: Booking, origin: Origin) -> BookedPart:

@@ -5,18 +5,21 @@ from __future__ import annotations
 import re
 from codecs import BOM_UTF8
 from collections.abc import Mapping
+from email.message import Message
 from typing import Any, Final
 from urllib.parse import parse_qsl
 
 import msgspec
 
+from ops.lists.files.tables import convert_to_utf8
 from ops.services.json_types import Input
-from ops.web.api.endpoints import FILE_MEDIA_TYPES, Endpoint
+from ops.web.api.endpoints import Endpoint
 from ops.web.api.problems import ApiError, invalid_field_error
 
 _LOCATED: Final = re.compile(r"(?P<reason>.*?)(?: - at `\$\.?(?P<path>[^`]*)`)?", re.DOTALL)
 _NAMED: Final = re.compile(r"Object (?P<fault>contains unknown|missing required) field `(?P<name>.*)`", re.DOTALL)
 _SURROGATE: Final = re.compile("[\ud800-\udfff]")
+_JSON_START: Final = re.compile(rb"(?:\xef\xbb\xbf)?\s*(?:\{|\[\s*[]{])")
 _NAME_SHOWN_MAX: Final = 100
 
 OBJECTS_MAX: Final = 100_000
@@ -56,9 +59,8 @@ def parse_body(endpoint: Endpoint, content: bytes, content_type: str = "") -> In
         if content:
             raise invalid_field_error("body", "this route takes no body")
         return None
-    is_file = endpoint.accepts_file and content_type.lower().startswith(FILE_MEDIA_TYPES)
-    if is_file and not content.removeprefix(BOM_UTF8).lstrip().startswith(b"{"):  # JSON may have any content type
-        return content
+    if endpoint.accepts_file and (file := _file_in_body(content, content_type)) is not None:
+        return file
     # msgspec checks the length of an array only after it has built every item, so estimate the size first.
     if content.count(b"{") > OBJECTS_MAX or content.count(b",") > VALUES_MAX:
         raise invalid_field_error(
@@ -71,6 +73,18 @@ def parse_body(endpoint: Endpoint, content: bytes, content_type: str = "") -> In
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         remedy = "; send a file with Content-Type: application/octet-stream" if endpoint.accepts_file else ""
         raise invalid_field_error("body", f"expected JSON in UTF-8 ({error}){remedy}") from None
+
+
+def _file_in_body(content: bytes, content_type: str) -> bytes | None:
+    """Return the file, or None if the body is meant as JSON. By default, clients send no type or that of a form."""
+    header = Message()
+    header["Content-Type"] = content_type
+    if _JSON_START.match(content) or header.get_content_subtype().endswith("json"):
+        return None
+    if header.get_content_maintype() == "multipart":
+        remedy = "send the file itself as the body, as with curl -T or --data-binary"
+        raise invalid_field_error("body", f"a multipart form is not accepted; {remedy}")
+    return convert_to_utf8(content, header.get_content_charset(""))
 
 
 def _convert_parameter(name: str, text: str, kind: Any) -> Any:

@@ -24,18 +24,18 @@ class TableRegistrar(Registrar):
     def read(self, text, **_options):
         return self.imported
 
-    def answer(self, text, *values, columns=None, forgets=False, **roles):
+    def answer(self, text, *values, columns=None, forgets=False, list_name="", **roles):
         """Read a list and keep its answers, but book nothing: an import that is interrupted, or for another term."""
         answers = Answers(tuple(map(parse_value_option, values)), False, forgets, tuple(roles.items()))
-        reader = ListReader.for_term(self.history, None, TERM)
+        reader = ListReader.for_term(self.history, None, TERM, list_name)
         self.imported = reader.read(text.encode(), FACULTIES, ReadOptions(1, columns), answers)
         if self.imported.answers_to_save:
             self.change(self.imported.answers_to_save)
         return self.imported
 
-    def load(self, text, *values, cross_listed=False, **answers):
-        self.answer(text, *values, **answers)
-        self.send("", cross_listed=cross_listed, replaces=None)
+    def load(self, text, *values, cross_listed=False, list_name="", **answers):
+        self.answer(text, *values, list_name=list_name, **answers)
+        self.send("", cross_listed=cross_listed, replaces=None, list_name=list_name)
         return self.kinds()
 
     def booked(self):

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import shlex
+
 import pytest
 
+from ops.commands.rooms.options.import_files import print_warnings
 from ops.lists.rooms import read_rooms
-from ops.lists.values.meanings import Answers, ValueMeaning
+from ops.lists.values.meanings import Answers, ValueMeaning, parse_value_option
 from projections.rooms.directory.events import FormatLevelRaised
 from tests.unit.imports.kept_tables import TableRegistrar, with_column
 
@@ -99,7 +102,7 @@ def test_only_the_first_preview_points_out_a_joined_name(registrar):
 
 
 def test_list_without_a_column_of_the_name_needs_one_confirmation(registrar):
-    registrar.answer(NAMED)
+    registrar.load(NAMED)
     assert [note.values for note in registrar.answer(PLAIN).unusable_answers] == [("Nombre",)]
     assert not registrar.answer(PLAIN).unusable_answers
     assert registrar.answer(NAMED).requests[0].program == "Ana Art"
@@ -169,6 +172,83 @@ def test_new_sections_that_only_a_new_column_tells_apart_need_a_decision(registr
     assert [(note.code, note.values) for note in imported.unusable_answers] == [("merged_sections", ("Section",))]
 
 
+@pytest.mark.parametrize("order", [1, -1])
+def test_guessed_table_does_not_stop_another_list_of_the_faculty(registrar, order):
+    lists = [("classes", PLAIN + "Law,B,Mo 8-9\n"), ("clubs", "Course,Hours\nChoir,Tu 18-20\n")][::order]
+    for kind in ("new", "unchanged"):
+        for name, text in lists:
+            assert set(registrar.load(text, list_name=name)) == {kind}
+            assert not registrar.imported.unusable_answers
+        assert registrar.booked() == ["Art A", "Choir", "Law A", "Law B"]
+    assert registrar.answer("Course,Section,Hours\nZoo,C,Fr 8-9\n", list_name="classes").requests[0].fit.group == "C"
+
+
+@pytest.mark.parametrize(("first", "second"), [(NAMED, PLAIN), ("Course,Hours\nArt,Mo 8-9\n", PLAIN + "Law,B,Mo 8-9")])
+def test_guessed_table_does_not_stop_the_first_import_of_a_term(registrar, first, second):
+    registrar.answer(first)
+    imported = registrar.answer(second)
+    assert not imported.unusable_answers
+    assert [request.names[0] for request in imported.requests][:2] == BOTH
+
+
+def test_guessed_table_of_exams_does_not_stop_them_because_classes_are_booked(registrar):
+    registrar.load(PLAIN)
+    registrar.answer("Course,Section,Date,Start,End\nArt,A,2026-12-15,10:00,12:00\n")
+    assert not registrar.answer("Course,Date,Start,End\nArt,2026-12-15,10:00,12:00\n").unusable_answers
+
+
+def test_guessed_tables_that_disagree_do_not_stop_a_new_list(registrar):
+    registrar.answer("Faculty,Course,Hours\n1,Art,Mo 8-9\n")
+    for faculties in ((1, 1), (2, 2), (1, 2)):
+        assert not registrar.answer(with_column(PLAIN, "Faculty", *faculties)).unusable_answers
+    for _ in range(2):
+        registrar.load(with_column(PLAIN, "Faculty", 1, 2))
+        assert (len(registrar.booked()), registrar.imported.unusable_answers) == (2, [])
+
+
+def test_chosen_answer_stops_even_a_list_without_bookings(registrar):
+    registrar.answer(with_column(PLAIN, "Active", "Y", "N"), "Active:N=skip")
+    assert [note.code for note in registrar.answer(PLAIN, list_name="clubs").unusable_answers] == [
+        "missing_skip_column"
+    ]
+
+
+def test_guessed_table_protects_bookings_that_have_no_origin(registrar):
+    registrar.answer(NAMED)
+    registrar.send_as_released("")
+    assert registrar.answer(PLAIN).unusable_answers
+
+
+LINKED = [
+    with_column(PLAIN, "XListings", "Law A", "Art A"),
+    with_column(PLAIN, "Room", "plain", "plain"),
+    with_column(PLAIN + "Zoo,A,Tu 8-9\n", "Room", "plain", "plain", "Online"),
+]
+DASH = "program,group,hours,-"
+
+
+@pytest.mark.parametrize("text", LINKED)
+def test_dash_in_columns_still_combines_new_sections_on_request(registrar, text):
+    assert registrar.load(text, columns=DASH, cross_listed=True) == ["new"]
+    assert registrar.imported.requests[0].room == ""
+    seq = registrar.seq
+    for cross_listed in (True, False):
+        assert set(registrar.load(text, columns=DASH, cross_listed=cross_listed)) == {"unchanged"}
+    assert registrar.seq == seq
+
+
+@pytest.mark.parametrize("text", LINKED)
+def test_dash_in_columns_leaves_separate_bookings_alone(registrar, text):
+    assert registrar.load(text, columns=DASH) == ["new"] * 2
+    assert registrar.load(text, columns=DASH, cross_listed=True) == UNCHANGED
+
+
+def test_dash_in_columns_combines_nothing_beside_a_named_column_or_an_unused_one(registrar):
+    text = with_column(LINKED[0], "Room", "plain", "large")
+    assert not registrar.answer(text, columns=DASH + ",room").combinable_listings
+    assert not registrar.answer(LINKED[0], columns=DASH, XListings="-").combinable_listings
+
+
 def test_added_column_takes_over_once_the_earlier_one_is_gone(registrar):
     registrar.answer(text := with_column(PLAIN, "Students", 20, 20))
     registrar.answer(with_column(text, "Enrollment", 80, 80))
@@ -225,3 +305,19 @@ def test_room_list_keeps_roles_meanings_and_kinds(registrar):
     assert [problem.code for problem in read(text.replace("Open", "Zeta")).problems] == ["missing_room_column"]
     registrar.change(read(text, answers=Answers(forgets=True)).answers_to_save)
     assert len(read(text).rooms) == 3
+
+
+def test_rooms_that_a_kept_meaning_skips_are_counted_in_a_warning(registrar, capsys):
+    def read(*meanings):
+        text = b"Room,Seats,Summer Use\nNorth,30,Y\nSouth,40,N\nWest,50,N\n"
+        imported = read_rooms(text, directory=registrar.history.directory, answers=Answers(meanings))
+        print_warnings(imported.notes)
+        return imported, " ".join(capsys.readouterr().err.split())
+
+    first, warning = read(skip := ValueMeaning("Summer Use", "N", "skip"))
+    registrar.change(first.answers_to_save)
+    assert (warning, read(skip)[1]) == ("", "")
+    later, warning = read()
+    assert (len(later.rooms), "leaves out 2 of the rooms" in warning) == (1, True)
+    restored, warning = read(parse_value_option(shlex.split(warning)[-1]))
+    assert (len(restored.rooms), warning) == (3, "")

@@ -253,3 +253,18 @@ def test_section_name_that_a_spreadsheet_converted_to_a_date_is_reported():
 def test_a_repeated_lecture_counts_once_however_its_times_are_spelled():
     imported = read("Day;Time;Room", "=Art;Thursday;3pm - 5pm;A", "=Art;THU;15:00-17:00;A", "=Art;Thu;15:00-17:00;B")
     assert [request.line for request in imported.requests] == [2, 4]
+
+
+@pytest.mark.parametrize(
+    ("cells", "lines"),
+    [("MW S U SU", [(5,)]), ("TR S MTWRFSU", [(4,)]), ("MW TH S SU", []), ("MW S U S,U", []), ("MO TU SA SU", [])],
+)
+@pytest.mark.parametrize("separator", [";", " "])
+def test_su_gets_a_warning_in_a_list_that_has_initials_for_the_weekend(cells, lines, separator):
+    imported = read("Day;Time" if separator == ";" else "Hours", *(f"{cell}{separator}9-11" for cell in cells.split()))
+    assert not imported.skipped_rows
+    assert [note.lines for note in imported.notes if note.code == "su_is_sunday"] == lines
+
+
+def test_advice_for_su_gives_both_days():
+    assert days("S U", "U", "SU") == ["SA SU", "SU", "SU"]

@@ -80,6 +80,7 @@ from ops.text.import_plans import section_name, unrelated_list_warning
 from ops.text.output_formats import JSON
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import get_translations
+from projections.rooms.commands import RULE_VIOLATION
 from projections.rooms.directory.import_answers import has_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -116,7 +117,7 @@ def import_request_file(
     term, log = config.current_term if term is None else term, local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
     try:
-        reader = ListReader.for_term(log.current(), config, term)
+        reader = ListReader.for_term(log.current(), config, term, options.list_name or "")
     except OperationError:  # no log on this machine, which the preview reports
         reader = ListReader.for_term(None, config, term)
     parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)
@@ -134,6 +135,14 @@ def import_request_file(
         skips_confirmation=assume_yes,
     )
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
+    if (refusal := job.term_refusal) is not None:
+        if output == JSON:
+            report = ImportReport(parsed_file, preview, _SAY)
+            if options.show_all:
+                print_json_unclear_rows(report)
+            print_json_results(report, {})
+        remedy = "" if refusal.code == RULE_VIOLATION else ". To choose another term, pass --term"
+        raise OperationError(printable_text(f"{file}: nothing was sent: {refusal.reason}{remedy}"), REFUSED)
     mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, term, _SAY))
     if mismatch:
         echo(f"warning: {mismatch}", err=True)

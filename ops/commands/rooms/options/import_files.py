@@ -35,7 +35,7 @@ from ops.lists.room_types import LEFT_OUT
 from ops.lists.rooms import RoomImport, read_rooms
 from ops.lists.tables.columns import ROOMS
 from ops.lists.tables.table_detection import ALL_SHEETS
-from ops.lists.values.meanings import ROOM_MEANINGS, Answers, ValueMeaning
+from ops.lists.values.meanings import NOTHING, ROOM_MEANINGS, Answers, ValueMeaning
 from ops.services.logged_settings import current_configuration
 from ops.text.formatting import format_count, printable_text
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
@@ -184,7 +184,10 @@ def print_warnings(notes: Iterable[Diagnostic], *, offers_sheets: bool = True) -
                 remedy = (
                     "; add --all-sheets to read them" if offers_sheets else "; they have errors, which --sheet shows"
                 )
-            echo(f"warning  {printable_text(str(note))}{remedy}", err=True)
+            elif note.code == "kept_skip":
+                column, value, _ = note.values
+                remedy = f"; to include them, add {pasteable_option('--value', f'{column}:{value}={NOTHING}')}"
+            echo(printable_text(f"warning  {note}{remedy}"), err=True)
 
 
 def print_room_file_summary(path: Path, parsed_file: RoomImport) -> None:

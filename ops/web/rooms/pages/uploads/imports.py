@@ -141,7 +141,7 @@ class _ImportPages:
         list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
-        reader = ListReader.for_term(self._follower.history, self._config, term)
+        reader = ListReader.for_term(self._follower.history, self._config, term, list_name)
         options = ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes)
         read = partial(reader.read, file.data, options=options, answers=file.answers)
         answer_error = None
@@ -302,7 +302,7 @@ class _ImportPages:
             await job.wait_for_preview()
             if job.planning_progress is not None or job.submission is not None:
                 return
-        if job.exceeded_limit is not None:
+        if job.exceeded_limit is not None or job.term_refusal is not None:
             return
         if self._is_preview_outdated(job, person):
             await job.refresh_preview(person.actor)
