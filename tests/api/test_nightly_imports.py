@@ -319,9 +319,11 @@ def test_charset_leaves_a_workbook_alone_and_other_bodies_are_named(system):
     assert "expected `object`" in preview_body(system, b' [{"faculty": 1}]', "")
 
 
-def test_python_refuses_a_file_above_the_limit_without_reading_it_all(system, api):
+def test_python_refuses_a_file_above_the_limit_before_sending_it(system, api):
+    with system.file.open("wb") as file:
+        file.truncate(100_000_001)
     with aulario.connect(api.directory) as client, pytest.raises(aulario.InvalidArgument, match="larger than 100 MB"):
-        client.import_sections(system.writer.term, "/dev/zero", faculty=1)
+        client.import_sections(system.writer.term, system.file, faculty=1)
 
 
 @pytest.mark.parametrize("code", ["UNKNOWN_TERM", "TERM_CLOSED"])
