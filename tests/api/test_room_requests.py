@@ -71,12 +71,15 @@ def test_a_rejection_needs_a_reason_which_its_owner_reads(api, lecturer, coordin
     assert [(row["result"], row["rejection"]) for row in own_requests(api, lecturer)] == [("rejected", "Exams")]
 
 
-def test_repeated_request_shows_the_reason_of_its_rejection_only_to_its_owner(api, lecturer, coordinator):
-    room, request_id = new_room(), uuid4()
-    path, _ = ask(api, lecturer, room, request_id=request_id)
+def test_next_holder_of_an_address_does_not_get_a_reason_by_repeating_a_request(api, coordinator):
+    account, room = "reassigned@example.edu", new_room()
+    path, _ = ask(api, lecturer := api.token("requester", name=account), room, request_id="seminar")
     api.call("PUT", f"{path}/answer", {"accept": False, "reason": "Probation"}, token=coordinator)
-    assert b"Probation" in ask(api, lecturer, room, request_id=request_id)[1].content
-    assert b"Probation" not in ask(api, new_lecturer(api), room, request_id=request_id)[1].content
+    assert "Probation" in ask(api, lecturer, room, request_id="seminar")[1].json["reason"]
+    api.run("people", "remove", account)
+    api.run("people", "add", account, "--as", "requester")
+    result = ask(api, api.token("requester", name=account), room, request_id="seminar")[1].json
+    assert (result["status"], "Probation" in result["reason"]) == ("CANCELED", False)
 
 
 def test_several_answers_get_a_result_each_and_an_invalid_one_stops_all(api, lecturer, coordinator):
