@@ -68,11 +68,11 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         workers = get_site_context(request).page_workers  # finding an offer again repeats the search for other times
         if not (is_posted and transaction_id):
             return await workers.render_in_worker(partial(_render_preview, request, history, denied, values["oferta"]))
+        plan = await workers.call(
+            partial(plan_offer, history, person.actor, denied, values["oferta"], values["aula"], transaction_id)
+        )
         # A form that is sent again finds its offer gone, because its own request took the room.
         if not history.bookings_with_id(transaction_id):
-            plan = await workers.call(
-                partial(plan_offer, history, person.actor, denied, values["oferta"], values["aula"], transaction_id)
-            )
             if plan is None:
                 return _redirect_offer_gone(denied)
             action = PageAction(request, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id)
