@@ -591,14 +591,14 @@ class ListComparison:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
         faculty_ids = {request.faculty_id for request in requests}
         faculty_ids.update(faculty_id for faculty_id, _ in self._context.unclear if faculty_id is not None)
-        has_classes = any(not is_short_event(row.origin.times) for row in rows)
+        is_class_list = _is_class_list(rows)
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
             if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
                 continue
             if keys := self._unclear_keys(booking):
                 self.unclear += [(key, booking) for key in keys]
-            elif self._is_missing_from_list(booking, faculty_ids, has_classes=has_classes):
+            elif self._is_missing_from_list(booking, faculty_ids, is_class_list):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours:
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
@@ -622,7 +622,9 @@ class ListComparison:
     def _unclear_by_source(self) -> dict[str, tuple[int | None, str]]:
         return {source_key(*key, is_short=is_short): key for key in self._context.unclear for is_short in (False, True)}
 
-    def _is_missing_from_list(self, booking: TermBooking, faculty_ids: Collection[int], *, has_classes: bool) -> bool:
+    def _is_missing_from_list(
+        self, booking: TermBooking, faculty_ids: Collection[int], is_class_list: bool | None
+    ) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
         outcome, origin = booking.outcome, booking.origin
         if not self._pairing.is_from_this_list(booking) or not (
@@ -634,8 +636,7 @@ class ListComparison:
         if not outcome.fit.hours:
             return self._has_no_timed_rows and booking.request.key not in self._untimed_keys
         # Lists of classes and of exams say nothing about each other, nor one faculty's list about another's sections.
-        is_from_class_list = origin.is_beside_classes or not is_short_event(origin.times)
-        is_covered = is_from_class_list == has_classes and not self._has_no_timed_rows
+        is_covered = is_class_list == (origin.is_beside_classes or not is_short_event(origin.times))
         has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
         return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
 
@@ -643,6 +644,17 @@ class ListComparison:
         open_denials = self._context.history.open_denials
         is_denial = booking.has_origin and booking.outcome.ending == DENIED
         return is_denial and (open_denials is None or booking.outcome.seq in open_denials)
+
+
+def _is_class_list(rows: Sequence[ListRow]) -> bool | None:
+    """Return True for a list with weekly rows, False for a list of exams, and None if the rows do not show its kind."""
+    if any(not is_short_event(row.origin.times) for row in rows):
+        return True
+    # Only a class list's short courses remain if its weekly rows are all unclear.
+    for row in rows:
+        if is_in_exam_list(row) or row.booking is None or not row.booking.origin.is_beside_classes:
+            return False
+    return None
 
 
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:

@@ -22,7 +22,13 @@ from projections.rooms.planning.row_dates import (
 from projections.rooms.planning.row_instructors import RowInstructors
 from projections.rooms.planning.row_pairing import ListRow
 from projections.rooms.planning.term_bookings import TermBooking
-from projections.rooms.planning.unstated_fields import is_in_exam_list, keeps_dates, states_field, with_kept_meanings
+from projections.rooms.planning.unstated_fields import (
+    is_exam_of_short_course,
+    is_in_exam_list,
+    keeps_dates,
+    states_field,
+    with_kept_meanings,
+)
 from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.state.term import Term
 
@@ -78,6 +84,8 @@ class RowMerger:
 
     def may_change(self, row: ListRow, booking: TermBooking) -> bool:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
+        if is_exam_of_short_course(row, booking) or is_exam_of_short_course(booking, row):
+            return False
         if not is_short_event(booking.origin.times) or self.meetings(stated_times(booking.outcome.fit), booking):
             return True
         is_extended = hours_overlap(row.origin.times.times, booking.origin.times.times)

@@ -32,9 +32,19 @@ def is_exam(origin: Origin) -> bool:
     return is_short_event(origin.times) and not origin.is_beside_classes and MEANS_WEEKS not in origin.meanings
 
 
-def is_in_exam_list(row: Listed) -> bool:
-    """Return whether a row has one date and its list no weekly row. A short course alone in a list is still a class."""
-    return is_exam(row.origin) and is_single_date(row.origin.times)
+def _has_dates_of_exam(origin: Origin) -> bool:
+    return is_single_date(origin.times) or origin.times.weeks.bit_count() == 1
+
+
+def is_in_exam_list(item: Listed) -> bool:
+    """Return whether a row is an exam in a list without weekly rows. A short course remains a class there."""
+    return is_exam(item.origin) and _has_dates_of_exam(item.origin)
+
+
+def is_exam_of_short_course(exam: Listed, course: Listed) -> bool:
+    """Return whether two short rows of a section are an exam from a list of exams and a course from one of classes."""
+    is_course = course.origin.is_beside_classes and not _has_dates_of_exam(course.origin)
+    return is_course and is_in_exam_list(exam) and exam.origin.times.hours != course.origin.times.hours
 
 
 def kept_values(row: Listed, booking: TermBooking) -> dict[str, Any]:

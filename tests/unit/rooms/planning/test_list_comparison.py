@@ -239,8 +239,23 @@ def test_exams_that_leave_a_mixed_list_first_are_released_only_once(registrar):
     assert len(registrar.rooms()) == 4
 
 
-def test_short_course_that_is_sent_alone_stays_a_class(registrar):
-    assert [send_and_release(registrar, rows) for rows in (COURSES, COURSES.splitlines()[1], EXAMS)] == [[]] * 3
+@pytest.mark.parametrize("rest", [COURSES.splitlines()[1], COURSES.replace("Mo 8-10", "Mo 25-26")])
+def test_short_course_that_is_read_alone_stays_a_class_and_releases_no_exam(registrar, rest):
+    assert [send_and_release(registrar, rows) for rows in (COURSES, EXAMS, rest, EXAMS)] == [[]] * 4
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_short_course_and_its_exam_have_a_booking_each(registrar, order):
+    lists = [COURSES, "Induction,A,30,We 9-12,15-15"][::order]
+    assert [send_and_release(registrar, rows) for rows in lists * 2] == [[]] * 4
+    assert (registrar.count("Reserved"), registrar.count("Corrected")) == (3, 0)
+
+
+def test_exam_of_two_days_can_move_to_a_list_of_its_own(registrar):
+    header, exam = "Course,Hours,Dates\n", "Music,Mo Tu 17-19,2026-12-07 - 2026-12-08\n"
+    for rows in (exam + "Art,Mo 8-10,", exam, "Art,Mo 8-10,"):
+        registrar.send(rows, header, releases_missing=True)
+    assert len(registrar.rooms()) == 2
 
 
 def test_sender_who_may_not_amend_bookings_leaves_exams_in_their_list(registrar):
