@@ -17,11 +17,13 @@ from projections.rooms.domain.accounts import account_of
 PEOPLE_MAX: Final = 5_000
 
 _ADDRESS_WORDS: Final = word_set("email emails mail address addresses account accounts username correo cuenta")
-_NAME_WORDS: Final = word_set(
-    "name names fullname displayname nombre nombres full display legal preferred completo of the s de del and y "
-    "person persona employee empleado staff member leaver instructor lecturer teacher professor profesor docente"
+_NAME_WORDS: Final = word_set("name names fullname displayname nombre nombres")
+_PERSON_WORDS: Final = word_set("person persona instructor lecturer teacher professor profesor docente")
+_QUALIFIERS: Final = word_set(
+    "full display legal preferred completo employee empleado staff member of the s de del and y"
 )
-_NAME_PART_WORDS: Final = word_set("first given last family surname apellido apellidos")
+_SURNAME_WORDS: Final = word_set("surname apellido apellidos")
+_NAME_PART_WORDS: Final = _SURNAME_WORDS | word_set("first given last family")
 
 
 def read_people(file: IO[bytes]) -> dict[str, list[str]]:
@@ -64,20 +66,28 @@ def _texts_by_column(row: Row) -> dict[int, str]:
 def _split_header(rows: Sequence[Row]) -> tuple[Row | None, Sequence[Row]]:
     """Return the header, if any, and the rows below it. The rows above it are the file's title."""
     leading = list(takewhile(lambda row: "@" not in "".join(row.cells), rows))
-    # A row below a recognized header is a person whose address is missing, and must not be skipped.
-    recognized = [index for index, row in enumerate(leading) if any(map(_is_known_title, row.cells))]
-    index = recognized[-1] if recognized else len(leading) - 1
-    return leading[index] if leading else None, rows[index + 1 :]
+    if not leading:
+        return None, rows
+
+    # A row below the header may be a person whose address is missing, and must not be skipped.
+    def likelihood(row: Row) -> tuple[bool, bool, int]:
+        return any(map(_is_known_title, row.cells)), len(_texts_by_column(row)) > 1, row.line
+
+    header = max(leading, key=likelihood)
+    return header, rows[leading.index(header) + 1 :]
 
 
 def _is_known_title(title: str) -> bool:
-    return _is_full_name_title(title) or not _ADDRESS_WORDS.isdisjoint(words_in(title))
+    return not (_ADDRESS_WORDS | _NAME_WORDS).isdisjoint(words_in(title))
 
 
 def _is_full_name_title(title: str) -> bool:
     words = set(words_in(title))
-    joins_parts = bool(words & {"and", "y"}) or {"first", "last"} <= words
-    return bool(words) and words <= (_NAME_WORDS | _NAME_PART_WORDS if joins_parts else _NAME_WORDS)
+    if "full" in words:  # a remark, as in `Full name (as on ID)`, cannot make it a part
+        words = set(words_in(title.partition("(")[0]))
+    joins_parts = words & {"and", "y"} or {"first", "last"} <= words or (words & _NAME_WORDS and words & _SURNAME_WORDS)
+    allowed = _NAME_WORDS | _QUALIFIERS | (_NAME_PART_WORDS if joins_parts else set())
+    return bool(words & (_NAME_WORDS | _PERSON_WORDS)) and words <= allowed | _PERSON_WORDS
 
 
 def _require_name_column(file_name: str, header: Row, column: int) -> None:

@@ -41,11 +41,13 @@ def test_file_may_have_only_addresses(tmp_path):
         (f"Email,Department\n{ANA},Physics", "line 1.*Department; remove other columns"),
         *(
             (f"Username,{title}\n{ANA},Ana", f"column 2 a full name: {title}; remove other columns")
-            for title in ("Department", "First name", "Surname", "Last name", "Department name", "Apellidos")
+            for title in ("Department", "First name", "Surname", "Last name", "Department name", "Apellidos", "Staff")
         ),
         (f"Leavers\nDepartment,\nPhysics,{ANA}", "line 2.*column 1"),
         (f"Email,Name,Department\n{JUANA},Juana Gil,\n{ANA},,Physics", "column 3.*Department"),
         (f"Email,Name\n{ANA},,Physics", "column 3.*no title"),
+        (f"Email,Department\nStaff\n{ANA},Physics", "line 2 is not an address"),
+        (f"Login,Department\nLecturer\n{ANA},Physics", "line 2 is not an address"),
         (f"Email\njuana\n{ANA}", "line 2 is not an address"),
         (f"Sent by {JUANA}\nEmail\n{ANA}", "line 1 is not an address"),
         (f"Email,First name,Last name\n{ANA},Ana,Muñoz", "full name"),
@@ -63,6 +65,11 @@ def test_file_that_could_erase_other_words_or_miss_someone_is_refused(tmp_path, 
 @pytest.mark.parametrize("header", ["", "Login\n", "Leavers, 2026\n\nEmail\n", "Leavers; autumn\n"])
 def test_one_column_of_addresses_suffices(tmp_path, header):
     assert read(tmp_path, f"{header}{ANA}\r\n{JUANA}\r\n") == {ANA: [], JUANA: []}
+
+
+@pytest.mark.parametrize("title", ["Name Surname", "Full Name (as on ID)", "Name (Last, First)", "Employee name"])
+def test_usual_titles_of_full_names_are_accepted(tmp_path, title):
+    assert read(tmp_path, f"Login;{title}\n{ANA};Ana Muñoz") == {ANA: ["Ana Muñoz"]}
 
 
 def test_filtered_workbook_is_refused(tmp_path):
