@@ -340,6 +340,12 @@ def test_term_that_refuses_the_whole_list_is_named_once_and_nothing_is_logged(sy
     assert results == [(2, "INVALID", code), (3, "INVALID", code)]
 
 
+def test_dates_that_cannot_be_read_without_a_term_name_the_option(system, api):
+    system.file.write_text("Course,Date,Start,End\nArt,1999-02-03,09:00,11:00\n")
+    process = run_aulario("import", system.file, "--faculty", 1, "--dir", api.directory, "--yes")
+    assert (process.returncode, "pass --term" in " ".join(process.stderr.split())) == (1, True)
+
+
 def test_rows_take_any_content_type_but_no_options_of_files(system, api, writer):
     assert writer.send_list(system.sections(), "?keep_rooms=true", status=422)["field"] == "keep_rooms"
     path, headers = f"/terms/{writer.term}/sections", {"Content-Type": "application/octet-stream"}

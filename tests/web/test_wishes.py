@@ -64,6 +64,17 @@ def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, bro
     assert page.text("#undo-counts") == "Una reserva devuelta a su estado anterior"
 
 
+def test_preview_for_a_closed_term_says_so_once_and_offers_nothing(site, browse, check_look, tmp_path):
+    open_term(site, "Closing", "Room,Seats\nClosing-1,40\n", tmp_path)
+    page = browse("/pedir/lista", language="en")
+    page.select("#periodo", "Closing")
+    page.upload("#archivo", Upload("list.csv", b"Faculty,Course,Hours\n1,Art,Mo 8-10\n1,Law,Tu 8-10\nZoo,Ants,We 8-10"))
+    site.run("term", "close", "Closing", "--yes")
+    page.submit()
+    assert (page.text("main").count("is closed"), page.count("main button")) == (1, 0)
+    check_look(page, "refused-list")
+
+
 def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(browse):
     page = browse("/pedir?facultad=2&programa=Coro&salones=999&tambien=Canto+A%09Voz+B")
     page.submit()

@@ -169,7 +169,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "new_value": "{1} has no meaning yet in column {0}: say what it means",
     "no_common_week": "the row's weeks or dates are outside the weeks that its values mean: correct either",
     "skipped_value": "skipped: column {0} says {1}",
-    "kept_skip": "a meaning kept from an earlier import leaves out {2} of the rooms, because column {0} says {1}",
+    "kept_skip": "a meaning kept from an earlier import leaves out {2} of the rooms, because column {0} says {1!r}",
     "kept_meanings": "using the meanings kept from an earlier import for {0}",
     "kept_columns": "using the columns kept from an earlier import",
     "other_columns": "the roles kept for {0} are not used, because this list's faculties do not all share them: "

@@ -44,6 +44,7 @@ from ops.lists.values.answer_lookup import (
     with_roles,
 )
 from ops.lists.values.kept_tables import (
+    adds_sections_to_other_list,
     count_booked,
     has_bookings,
     has_times,
@@ -136,7 +137,8 @@ def read_with_answers(
             merges_sections = merges_new_sections(result, by_titles, options.details)
             # The table is a similar list's if this one was booked by its titles, as before format level 5.
             is_booked_by_titles = count_booked(by_titles, options.details) > count_booked(result, options.details)
-            if is_other_list := is_booked_by_titles or (merges_sections and is_new_list):
+            needs_column = merges_sections or adds_sections_to_other_list(result, by_titles, options.details)
+            if is_other_list := is_booked_by_titles or (is_new_list and needs_column):
                 result, options_to_read, kept, notes = by_titles, title_options, kept._replace(table={}), []
             elif merges_sections:
                 notes.append(Diagnostic("merged_sections", (", ".join(unused),)))

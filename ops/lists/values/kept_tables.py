@@ -122,6 +122,16 @@ def merges_new_sections(by_table: RequestImport, by_titles: RequestImport, detai
     return any(len(merged[section]) > 1 for section in merged.keys() - details.imported_sections)
 
 
+def adds_sections_to_other_list(by_table: RequestImport, by_titles: RequestImport, details: TermDetails) -> bool:
+    """Return whether a list has a column of sections that the table of its faculty's other list in the term lacks.
+
+    The column may tell nothing apart until a course gets its second section, when it is too late to use it.
+    """
+    has_group, had_group = (any(column.field == GROUP for column in each.columns) for each in (by_titles, by_table))
+    booked_faculties = {faculty_id for faculty_id, _ in details.listed_sections}
+    return has_group and not had_group and any(each.faculty_id in booked_faculties for each in by_table.requests)
+
+
 def find_former_keys(
     source: DecodedFile, options: ListOptions, table: DetectedTable, *, has_hours: bool
 ) -> Mapping[SourceRow, Sequence[tuple[int, str]]]:

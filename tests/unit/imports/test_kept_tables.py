@@ -191,6 +191,18 @@ def test_guessed_table_does_not_stop_the_first_import_of_a_term(registrar, first
     assert [request.names[0] for request in imported.requests][:2] == BOTH
 
 
+def test_second_list_uses_its_sections_before_a_course_has_two(registrar):
+    registrar.load("Course,Hours\nChoir,Tu 18-20\n", list_name="clubs")
+    registrar.load(PLAIN, list_name="classes")
+    assert registrar.load(PLAIN + "Law,B,Mo 8-9\n", list_name="classes") == [*UNCHANGED, "new"]
+
+
+def test_guessed_table_keeps_its_names_in_a_new_term_if_a_new_column_tells_nothing_apart(registrar):
+    registrar.answer("Course,Hours\nArt,Mo 8-9\n")
+    registrar.load(PLAIN)
+    assert registrar.booked() == ["Art", "Law"]
+
+
 def test_guessed_table_of_exams_does_not_stop_them_because_classes_are_booked(registrar):
     registrar.load(PLAIN)
     registrar.answer("Course,Section,Date,Start,End\nArt,A,2026-12-15,10:00,12:00\n")

@@ -114,6 +114,7 @@ def import_request_file(
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     config, assume_yes = current_configuration(cluster, local_log(cluster)), options.yes
+    is_default_term = term is None
     term, log = config.current_term if term is None else term, local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
     try:
@@ -157,6 +158,8 @@ def import_request_file(
     print_answer_notes(parsed_file)
     new_faculties.print_offer()
     if file_error := find_file_error(parsed_file, is_unattended=assume_yes):
+        if is_default_term and not parsed_file.requests:  # dates cannot be read for the wrong term
+            file_error += f". The list was read for the current term, {term}; to choose another, pass --term"
         raise OperationError(f"{file}: {printable_text(file_error)}", REFUSED)
     if (limit := job.exceeded_limit) is not None:
         raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)

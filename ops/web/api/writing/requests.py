@@ -244,7 +244,8 @@ async def build_request_result(call: Call, faculty_id: int, response: Res) -> Re
     )
     if booking and (rejection := call.person.reader.view(booking).rejection):
         # The servers' reply is the same for every cause, which only the event records.
-        result.reason = get_translations("en")(f"story.request_{rejection.cause}", reason=rejection.reason)
+        text = get_translations("en")(f"story.request_{rejection.cause}", reason=rejection.reason)
+        result.reason = text.removesuffix(": ")  # the caller may not read the reason
     if response.status != ACCEPTED or booking is None:
         return result
     return _add_dates_to_result(result, booked_times(booking.requirements, booking.calendar))

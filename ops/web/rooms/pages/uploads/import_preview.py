@@ -9,7 +9,6 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms.wire import result_message
 from ops.services.imports.bulk_submit import current_rooms
 from ops.services.imports.import_results import ImportReport, RowKind, RowResult
 from ops.services.imports.permissions import may_change_bookings, may_change_faculty
@@ -37,7 +36,7 @@ from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES
 from ops.web.rooms.pages.uploads.import_values import build_column_form
-from ops.web.views.localization import refusal_in_words
+from projections.rooms.commands import DetailedReason
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
@@ -110,7 +109,8 @@ class ImportView:
             *parsed_file.unusable_answers,
             *(note for note in parsed_file.answer_notes if note.code == "unused_column"),
         ]
-        describe, refusal = partial(diagnostic_in_words, translate=translate), job.term_refusal
+        describe = partial(diagnostic_in_words, translate=translate)
+        reason = refusal.reason if (refusal := job.term_refusal) else None
         return {
             "counts": report.counts_by_kind,
             "groups": groups,
@@ -128,7 +128,7 @@ class ImportView:
             "kept_room_count": self._count_kept_rooms(),
             "classes": self._describe_combinable_groups(clashing=False),
             "clashes": self._describe_combinable_groups(clashing=True),
-            "refusal": refusal_in_words(result_message(refusal, None), translate) if refusal else "",
+            "refusal_detail": translate_refusal(reason, translate) if isinstance(reason, DetailedReason) else "",
             "halted": self._why_halted(),
             "differing": list(self._describe_mismatches()),
             "row_notes": list(self._row_notes()),
