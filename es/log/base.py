@@ -89,6 +89,11 @@ class EventLog(ABC):
     def verify_storage(self) -> None:  # noqa: B027 - optional, because not every log has a file
         """Raise `LogWriteFailed` if the log's file was deleted or replaced. Only the writing thread may call this."""
 
+    @property
+    def access_error(self) -> str | None:
+        """Why the last write or `verify_storage` could not check that the log's file is in place, or None."""
+        return None
+
     @abstractmethod
     def batch_at(self, seq: int) -> Batch | None:
         """Return the batch that contains `seq`, or None if `seq` is out of range.

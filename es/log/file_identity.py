@@ -18,12 +18,18 @@ class FileIdentity:
     def __init__(self, path: Path) -> None:
         self._path = path.absolute()
         self._status = os.stat(path)
+        self.access_error: str | None = None
+        """Why the last `verify` could not check the path, or None if it could."""
 
     def verify(self) -> None:
-        """Raise `FileLost` unless the path still leads to the same file."""
+        """Raise `FileLost` if the path leads to no file or to another file."""
         try:
             status = os.stat(self._path)
-        except OSError as error:
+        except (FileNotFoundError, NotADirectoryError) as error:
             raise FileLost(f"{self._path} disappeared while in use ({error.strerror})") from error
+        except OSError as error:  # after a mistaken chmod, for example, the file is intact and still writable
+            self.access_error = str(error)
+            return
+        self.access_error = None
         if not os.path.samestat(status, self._status):
             raise FileLost(f"{self._path} was replaced while in use")

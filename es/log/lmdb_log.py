@@ -160,6 +160,7 @@ class LmdbLog(EventLog):
             if lock is not None:
                 self._preallocate_map()
             self._last_write_marker = None if lock is None else LastWriteMarker(path)
+            self._directory_fd = None if lock is None else os.open(path, os.O_PATH | os.O_CLOEXEC)
         except BaseException:
             environment.close()
             raise
@@ -206,6 +207,10 @@ class LmdbLog(EventLog):
     def verify_storage(self) -> None:
         self._data_file.verify()
         self._verify_write_count()
+
+    @property
+    def access_error(self) -> str | None:
+        return self._data_file.access_error
 
     def _verify_write_count(self) -> None:
         """Detect an older copy written over the open file, as by `cp`, which keeps the inode."""
@@ -273,6 +278,8 @@ class LmdbLog(EventLog):
                 self._environment.close()
                 if self._last_write_marker is not None:
                     self._last_write_marker.close()
+                if self._directory_fd is not None:
+                    os.close(self._directory_fd)
                 if self._directory_lock is not None:
                     self._directory_lock.release()
 
@@ -360,10 +367,11 @@ class LmdbLog(EventLog):
         )
         if map_bytes > MAP_BYTES_MAX:
             raise self._record_write_failure(map_full_error) from map_full_error
-        self._data_file.verify()  # the file is extended through its path
+        self._data_file.verify()  # the file is extended by name
         self._environment.reader_check()  # a killed reader pins pages until its slot is cleared
         try:
-            preallocate(self._path / DATA_FILE, map_bytes)
+            # Through the open directory, because the directories above it may have become inaccessible.
+            preallocate(Path(f"/proc/self/fd/{self._directory_fd}", DATA_FILE), map_bytes)
         except OSError as error:
             raise self._record_write_failure(error) from error
         with self._map_lock:

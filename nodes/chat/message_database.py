@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from es.errors import EsError
 from es.log.file_identity import FileIdentity, FileLost
 from nodes.chat.wire import CONFLICT, OK
+from nodes.process.logs import logger
 
 FILE: Final = "messages.sqlite"
 FORMAT: Final = 1
@@ -121,7 +122,10 @@ class MessageDatabase:
         results = [job(self) for job in jobs]
         self._connection.execute("COMMIT")
         for file in self._open_files:
+            was_accessible = file.access_error is None
             file.verify()
+            if was_accessible and (why := file.access_error):
+                logger().warning("could not check the store's file; restore access to it before a restart", why=why)
         return results
 
     def add(self, record: MessageRecord) -> str:

@@ -18,6 +18,7 @@ from threading import Thread
 from es.errors import LogWriteFailed
 from es.log.base import EventLog, LogWrite
 from es.replication.effects import PersistWrite
+from nodes.process.logs import logger
 
 QUEUE_MAX = 512
 """The maximum number of queued writes. The replica never requests nearly as many."""
@@ -84,6 +85,7 @@ class LogWriter:
 
     def _run(self) -> None:
         for group in self._next_write_groups():
+            was_accessible = self._log.access_error is None
             try:
                 if not group:
                     self._log.verify_storage()
@@ -96,6 +98,9 @@ class LogWriter:
                 self._failure = error
             except Exception as error:  # noqa: BLE001 - after any error the log cannot be trusted
                 self._failure = LogWriteFailed(f"the log writer failed: {error!r}")
+            finally:
+                if was_accessible and (why := self._log.access_error):
+                    logger().warning("could not check the log's file; restore access to it before a restart", why=why)
             os.eventfd_write(self.ready_fd, 1)
             if self._failure is not None:
                 return
