@@ -12,6 +12,12 @@ import httpx2
 
 from aulario._library.addresses import Addresses
 
+HEALTH_PATH: Final = "/api/"
+"""A proxy that signs people in answers `/readyz` itself, but forwards this. The interface's 404 shows that it runs."""
+
+POSITION_HEADER: Final = "Aulario-Position"
+"""Every response of the API has this header, and no response of a proxy."""
+
 _KEEPALIVE: Final = {"TCP_KEEPIDLE": 3, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 6_000}
 """A lost machine sends no reset. With these options, a connection to it fails after six seconds."""
 
@@ -42,19 +48,20 @@ class HttpConnection:
         self.is_interrupted = self.has_sent_request = False
 
     def request(self, method: str, url: str, path: str, silence_s: float, **options: Any) -> httpx2.Response:
-        """Return the response. Raises InterfaceSilent if neither it nor then `/readyz` arrives within `silence_s`."""
+        """Return the response. Raises InterfaceSilent if it, and then a health check, take more than `silence_s`."""
         self.has_sent_request = False
         if len(set(self._addresses.urls)) == 1:  # there is no other interface to try
             return self._send(method, url + path, **options)
         response = _run_in_thread(partial(self._send, method, url + path, **options))
         try:
             while not wait([response], silence_s).done:
-                # Even a 503 or a refused connection is a reaction: an interface that is stopping finishes its calls.
                 second = HttpConnection(self._addresses)
-                health_check = _run_in_thread(partial(second._send, "GET", f"{url}/readyz", timeout=2 * silence_s))
+                health_check = _run_in_thread(partial(second._send, "GET", url + HEALTH_PATH, timeout=2 * silence_s))
                 try:
                     if not wait([response, health_check], silence_s, FIRST_COMPLETED).done:
-                        raise InterfaceSilent("/readyz timed out too")
+                        raise InterfaceSilent("a health check timed out too")
+                    if _is_proxy_response(health_check) and not wait([response], silence_s).done:
+                        raise InterfaceSilent("only a proxy responded to a health check")
                 finally:
                     second._abandon(health_check)
         except BaseException:
@@ -86,6 +93,13 @@ class HttpConnection:
                 self.interrupt()
         elif step.endswith(".send_request_headers.started"):
             self.has_sent_request = details["request"].method != b"CONNECT"  # which only opens a proxy's tunnel
+
+
+def _is_proxy_response(health_check: Future[httpx2.Response]) -> bool:
+    # A refused connection is no sign of a hang: an interface that is stopping finishes its calls.
+    if not health_check.done() or health_check.exception():
+        return False
+    return POSITION_HEADER not in health_check.result().headers
 
 
 def _run_in_thread(send: Callable[[], httpx2.Response]) -> Future[httpx2.Response]:

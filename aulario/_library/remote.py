@@ -18,7 +18,7 @@ import msgspec
 from aulario._library.addresses import Addresses
 from aulario._library.channel import OUTAGE_S, encode_arguments
 from aulario._library.errors import Error, InvalidArgument, LogUnavailable, PositionNotInLog, Refused, Unavailable
-from aulario._library.http_connection import HttpConnection, InterfaceSilent
+from aulario._library.http_connection import POSITION_HEADER, HttpConnection, InterfaceSilent
 from aulario._library.results import RESULT_TYPES, Event
 
 CONNECT_S: Final = 3.0
@@ -172,14 +172,15 @@ class HttpChannel:
                 has_timed_out=isinstance(error, httpx2.ReadTimeout),
                 is_silent=is_silent,
             )
-        if "Aulario-Position" not in response.headers:
+        if POSITION_HEADER not in response.headers:
             return _foreign_failure(response)
         content = msgspec.json.decode(response.content)
         if not response.is_success:
             return _problem_failure(content)
         # A follower can use the events of an outdated log, but must not take their absence for an idle cluster.
         if "Aulario-Unconfirmed-Since" in response.headers and not ("wait" in query and content["events"]):
-            return _Failure("its log may be outdated, because no primary responded", LogUnavailable, is_temporary=True)
+            cause = response.headers.get("Aulario-Unconfirmed-Reason", "no primary responded")
+            return _Failure(f"its log may be outdated, because {cause}", LogUnavailable, is_temporary=True)
         return content
 
 

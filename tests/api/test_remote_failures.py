@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 import aulario
 from aulario._library import remote
 from aulario._library.addresses import Addresses
+from aulario._library.http_connection import HEALTH_PATH
 from ops.lab.scratch_directory import find_free_base_port
 from ops.services.imports import section_import
 from ops.services.imports.errors import ImportRefused
@@ -31,6 +32,8 @@ class Relay(BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.gets.append((self.path, self.headers["Authorization"]))
         self.send_response(self.server.ready_status)
+        if self.server.forwards_health_checks:
+            self.send_header("Aulario-Position", "1")
         self.end_headers()
 
     def do_PUT(self):
@@ -64,7 +67,7 @@ def start_relay(api):
     def start(*faults, tls=None):
         server = resources.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Relay))
         server.api, server.faults, server.paths = api, list(faults), []
-        server.gets, server.ready_status = [], 200
+        server.gets, server.ready_status, server.forwards_health_checks = [], 200, True
         server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
         if tls:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
@@ -229,7 +232,9 @@ def test_outcome_is_unknown_if_every_interface_hangs(token, start_relay):
         client._channels._timeout_s = 2
         for relay in relays:
             relay.shutdown()
-        with pytest.raises(aulario.UnknownOutcome, match=f"{relays[0].url}: no response .*readyz.*{relays[1].url}"):
+        with pytest.raises(
+            aulario.UnknownOutcome, match=f"{relays[0].url}: no response .*health check.*{relays[1].url}"
+        ):
             client.book("Art", faculty=1)
 
 
@@ -238,7 +243,24 @@ def test_slow_call_stays_with_an_interface_that_responds_to_health_checks(token,
     first.ready_status = 503
     aulario.connect([first.url, second.url], token=token).close()
     assert (first.paths, second.paths) == (["/api/client/open"], [])
-    assert set(first.gets) == {("/readyz", None)}
+    assert set(first.gets) == {("/api/", None)}
+
+
+@pytest.mark.usefixtures("writer")
+@pytest.mark.parametrize("status", [401, 504])
+def test_call_leaves_a_hung_interface_whose_proxy_answers_the_health_check(
+    api, token, start_relay, term, monkeypatch, status
+):
+    monkeypatch.setattr(remote, "SILENCE_S", 0.2)
+    relay = start_relay(None, "hang")
+    relay.ready_status, relay.forwards_health_checks = status, False
+    with aulario.connect([relay.url, api.url], token=token) as client:
+        assert client.book("Art", faculty=1, term=term, when="Mo 8-10").status == "ACCEPTED"
+    assert len(relay.gets) <= 2  # one for each call, instead of checks until the attempt's timeout
+
+
+def test_interface_identifies_itself_in_a_health_check(api):
+    assert "Aulario-Position" in api.send("GET", HEALTH_PATH).headers
 
 
 @pytest.mark.usefixtures("writer")
@@ -281,6 +303,30 @@ def test_load_balancer_sends_a_long_import_to_one_machine(balanced, term, monkey
     assert result.counts == {"ACCEPTED": 1}
     unused = second if first.ready_status == 200 else first
     assert "/api/client/import_sections" not in unused.paths
+
+
+@pytest.mark.usefixtures("writer")
+def test_front_proxy_keeps_an_import_on_a_machine_that_failed_another_request(token, start_relay, term, tmp_path):
+    tls, port = server_context(tmp_path, "aulario-web", "127.0.0.1"), find_free_base_port(1)
+    first, second = start_relay(502, tls=tls), start_relay(tls=tls)
+    replacements = {
+        "a.example.edu:8443": f"127.0.0.1:{first.server_port}",
+        "b.example.edu:8443": f"127.0.0.1:{second.server_port}",
+        "fail_timeout=1s": "fail_timeout=1h",
+        "listen 443": f"listen 127.0.0.1:{port}",
+        "/etc/nginx": str(tmp_path),
+        "aulario-ca.crt": "ca.pem",
+        "/front.": "/rooms.",
+        "rooms.crt": "rooms.pem",
+    }
+    process = start_nginx(tmp_path, documented_config("front.conf", replacements), None)
+    try:
+        with aulario.connect(f"https://127.0.0.1:{port}", token=token, ca=tmp_path / "ca.pem") as client:
+            client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
+    finally:
+        process.terminate()
+        process.wait(WITHIN_S)
+    assert second.paths == ["/api/client/open"]
 
 
 @pytest.mark.usefixtures("writer")

@@ -55,3 +55,15 @@ def test_forms_and_imports_avoid_a_machine_whose_server_hangs(campus):
     campus.proxies.start_front()
     campus.import_list(campus.proxies.client(retries=False), faculty_id=2, row_count=5)
     campus.check_replay("a")
+    campus.proxies.kill("b")
+    assert campus.proxies.client(retries=False).get("/entrar").status == 200  # a page that needs no primary
+
+
+def test_forms_and_imports_avoid_a_hung_web_interface(campus):
+    client = campus.proxies.client(retries=False)
+    client.timeout_s = 45  # less than nginx would wait without its check
+    page = campus.open_form(client)
+    os.kill(fetch_status(campus.machines.config().server("a").web_http)["pid"], signal.SIGSTOP)
+    campus.submit_form(page)
+    campus.import_list(client, faculty_id=2, row_count=5)
+    campus.check_replay("a")
