@@ -144,15 +144,18 @@ groups:
           description: "Its programs cannot request rooms. Other faculties are not affected."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#facultymissing"
 
+      # An interface that responds (0) cannot be ready while the servers do not serve, which other alerts report.
       - alert: NoWebInterface
         expr: |
-          max by (cluster) (cluster_instance:aulario_web_ready:seen) < 1
+          max by (cluster) (cluster_instance:aulario_web_ready:seen) < 0
+          or max by (cluster) (cluster_instance:aulario_web_ready:seen) == 0
+            unless on (cluster) (cluster:rsm_primaries:sum == 0 or cluster:rsm_commit_waiting_seconds:newest > 2)
         for: 15s
         labels:
           severity: critical
         annotations:
           summary: "No web interface of cluster {{ $labels.cluster }} is ready"
-          description: "Pages, the API and calendar feeds are unavailable."
+          description: "Pages, the API and feeds are unavailable. `aulario status` names the process or link at fault."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#nowebinterface"
 
       - alert: WebInterfaceMissing

@@ -354,12 +354,44 @@ tests:
               cluster: "c"
               severity: "critical"
             exp_annotations:
-              description: "Pages, the API and calendar feeds are unavailable."
+              description: "Pages, the API and feeds are unavailable. `aulario status` names the process or link at fault."
               runbook_url: "docs/operate/troubleshooting.md#nowebinterface"
               summary: "No web interface of cluster c is ready"
       - alertname: NoWebInterface
         eval_time: 12m
         exp_alerts: []
+  - name: "NoWebInterface: too few copies, then no primary, are not the interface's fault, but its own stop is"
+    interval: 15s
+    input_series:
+      - series: 'up{cluster="c", instance="web-a", job="aulario-web"}'
+        values: "1+0x15 0+0x8"
+      - series: 'aulario_web_ready{cluster="c", instance="web-a", job="aulario-web"}'
+        values: "1 0+0x14 stale"
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x7 0+0x16"
+      - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", role="primary"}'
+        values: "1+0x7 stale"
+      - series: 'rsm_epoch{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "7+0x7 stale"
+      - series: 'rsm_commit_waiting_seconds{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "0+15x7 stale"
+    alert_rule_test:
+      - alertname: NoWebInterface
+        eval_time: 90s
+        exp_alerts: []
+      - alertname: NoWebInterface
+        eval_time: 210s
+        exp_alerts: []
+      - alertname: NoWebInterface
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Pages, the API and feeds are unavailable. `aulario status` names the process or link at fault."
+              runbook_url: "docs/operate/troubleshooting.md#nowebinterface"
+              summary: "No web interface of cluster c is ready"
   - name: "FacultyMissing and NoFaculty: one faculty stops, then the other, then both return"
     interval: 15s
     input_series:
