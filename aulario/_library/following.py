@@ -16,7 +16,7 @@ from aulario._library.errors import LogUnavailable, PositionNotInLog
 from es.codec import Batch
 from es.errors import EsError
 from es.log.lmdb_log import DATA_FILE, LmdbLog
-from ops.cluster.status_polling import fetch_server_statuses
+from ops.cluster.status_polling import explain_no_response, fetch_server_statuses
 from ops.config.cluster_options import ClusterOptions
 from ops.config.time_zone import local_datetime
 from ops.errors import OperationError
@@ -113,8 +113,10 @@ def _choose_log(cluster: ClusterOptions) -> LogSource:
 
 
 def _require_primary(cluster: ClusterOptions) -> None:
-    if not any(status.get("active") for status in fetch_server_statuses(cluster.load_configuration())):
-        raise LogUnavailable("could not follow the log: no primary responded; check the cluster with aulario status")
+    config = cluster.load_configuration()
+    if not any(status.get("active") for status in fetch_server_statuses(config)):
+        cause = explain_no_response(fetch_server_statuses(config))
+        raise LogUnavailable(f"could not follow the log: {cause}; check the cluster with aulario status")
 
 
 def _watch_logs(cluster: ClusterOptions, source: LogSource, outage_s: float) -> Iterator[LogSource | None]:

@@ -9,7 +9,7 @@ process responds at its address, `"foreign"` names that process. `aulario status
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from socket import create_connection
 from typing import Any
 from urllib.parse import urlsplit
@@ -48,6 +48,18 @@ def fetch_server_statuses(config: ClusterConfig) -> Iterator[Plain]:
             servers.append(server)
         elif (status := fetch_status(server.http)) and status.get("cluster_id") == config.cluster_id:
             yield status
+
+
+def find_primary_lacking_copies(servers: Sequence[Mapping[str, Any]]) -> Mapping[str, Any] | None:
+    """Return the newest primary if it refuses requests because of `min_copies`. It may not be active yet."""
+    newest_epoch = max((server["epoch"] or 0 for server in servers), default=0)
+    return next((server for server in servers if server.get("lacks_copies") and server["epoch"] == newest_epoch), None)
+
+
+def explain_no_response(servers: Iterable[Mapping[str, Any]]) -> str:
+    """Return why a request to the primary got no result, given the statuses of the servers."""
+    primary = find_primary_lacking_copies(list(servers))
+    return (primary and primary["waits_for"]) or "no primary responded"
 
 
 def build_status_request(url: str) -> bytes:
@@ -240,6 +252,9 @@ def why_cluster_not_ready(cluster_status: Plain) -> str | None:
     ]
     if unresponsive_processes:
         return f"no answer from {', '.join(unresponsive_processes)}"
+    # Its in-sync set may name a server whose disk was lost.
+    if primary := find_primary_lacking_copies(cluster_status["servers"]):
+        return f"{process_label(primary)}: {primary['waits_for']}"
     active_servers = [server for server in cluster_status["servers"] if server["active"]]
     if len(active_servers) != 1:
         reasons = [
@@ -248,8 +263,6 @@ def why_cluster_not_ready(cluster_status: Plain) -> str | None:
             if server["waits_for"]
         ]
         return "; ".join([f"{len(active_servers)} active servers", *reasons])
-    if active_servers[0].get("lacks_copies"):  # its in-sync set may then name a server whose disk was lost
-        return f"{process_label(active_servers[0])}: {active_servers[0]['waits_for']}"
     missing_servers = sorted(
         {server["name"] for server in cluster_status["servers"]}
         - in_sync_server_names(cluster_status, active_servers[0])

@@ -106,6 +106,10 @@ def _new_events(statuses: Iterable[Plain], list_key: str, position: str, *, afte
     return [events[number] for number in sorted(events) if number > after]
 
 
+def _is_primary(status: Plain) -> bool:
+    return bool(status["active"] or status.get("lacks_copies"))  # a new primary needs the copies to become active
+
+
 def _is_serving(status: Plain) -> bool:
     return status["active"] and not status["waits_for"]
 
@@ -161,8 +165,8 @@ class _Outage:
         duration = f"for {OUTAGE_REPORTED_AFTER_S:g} s"
         if not self._waiting_status_by_server:
             return f"no primary {duration}; `aulario status` shows which servers are down"
-        status = max(self._waiting_status_by_server.values(), key=lambda server: server["active"])
-        problem = "no commits" if status["active"] else "no primary"
+        status = max(self._waiting_status_by_server.values(), key=_is_primary)
+        problem = "no commits" if _is_primary(status) else "no primary"
         return f"{problem} {duration}; server {status['name']}: {printable_text(status['waits_for'])}"
 
 

@@ -46,6 +46,7 @@ POSITION_COOKIE_S: Final = 30
 
 POSITION_HEADER: Final = "Aulario-Position"
 UNCONFIRMED_HEADER: Final = "Aulario-Unconfirmed-Since"
+UNCONFIRMED_REASON_HEADER: Final = "Aulario-Unconfirmed-Reason"
 
 _POLLED_PATHS: Final = (READY_PATH, f"{API_PATH}/day", public_timetable.PATH)
 _POLLED_PREFIXES: Final = (FEED_PATH, f"{public_timetable.PATH}/", f"/{CHAT}/")
@@ -93,6 +94,8 @@ class ReadinessMiddleware:
         if scope["path"] == READY_PATH:
             is_ready = self._follower.why_not_ready() is None
             return PlainTextResponse("ok\n") if is_ready else PlainTextResponse("no\n", 503)
+        if is_refused and (shortage := self._follower.primary.copy_shortage):
+            return unavailable_response(scope, shortage, "follower.too_few_copies")
         if is_refused:
             return unavailable_response(scope, "this web interface is not level with a primary", "follower.behind")
         return self._app
@@ -118,6 +121,8 @@ class ReadinessMiddleware:
                 headers[POSITION_HEADER] = str(history.seq if _is_write(scope) else seq_before)
                 if current_until_us is not None:
                     headers[UNCONFIRMED_HEADER] = formatdate(current_until_us / 1e6, usegmt=True)
+                    if shortage := self._follower.primary.copy_shortage:
+                        headers[UNCONFIRMED_REASON_HEADER] = shortage
             await send(message)
 
         return send_with_headers

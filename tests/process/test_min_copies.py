@@ -9,9 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from aulario import Error, connect
 from ops.lab.scratch_directory import find_free_base_port
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
 from tests.process.running_cluster import aulario, cluster, metrics, wait_for
+from tests.web.client import Client
 
 
 def create_cluster(parent: Path, servers: int = 2) -> Path:
@@ -76,6 +78,32 @@ def test_a_pair_refuses_requests_until_a_lost_disk_is_refilled(tmp_path, lost_ro
         assert "Historia" in bookings
         assert "Biología" not in bookings
     assert {len(servers) for servers in logged_in_sync_sets(directory)} == {2}
+
+
+def test_every_front_end_names_the_shortage(tmp_path):
+    directory, settings = create_cluster(tmp_path), {"AULARIO_TIMING_PROFILE": "slow"}
+    with cluster(directory, settings=settings | {"AULARIO_TIMING_ANSWER_MS": "4000"}, pages=True) as running:
+        token = aulario("web", "token", "new", "sis", "--as", "program:1/*", "--dir", directory).stdout.strip()
+        link = aulario("web", "link", "--dir", directory).stdout.strip()
+        url = link.rpartition("/")[0]
+        page = Client(url, "en")
+        page.sign_in(link)
+        clients = connect(url, token=token, timeout=2), connect(directory, timeout=2)
+        running.kill(running.active()["pid"])  # its successor cannot become active, so it looks like no primary
+        wait_for(lambda: "Too few servers" in page.get("/pedir").text, "a note on the page")
+        page.goto("/sistema")
+        assert page.text(".lead").startswith("No request can be confirmed")
+        assert page.count(".processes td", "primary") and not page.count(".processes td", "catching up")
+
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        response = page.request("PUT", "/api/faculties/1/requests/r1", b'{"program": "Art", "classrooms": 1}', headers)
+        assert (response.status, response.text.count("min_copies is 2")) == (503, 1)
+        for client in clients:
+            with client, pytest.raises(Error, match="min_copies is 2"):
+                list(client.events(follow=True))
+        for command in ("web token revoke sis", "switchover"):
+            error = aulario(*command.split(), "--dir", directory).stderr
+            assert "min_copies is 2" in error and "no primary" not in error
 
 
 def test_lowering_the_setting_lets_the_survivor_continue_alone(tmp_path):

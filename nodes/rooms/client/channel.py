@@ -9,7 +9,7 @@ from nodes.rooms.client.call import ROUND_US, PendingCall, ServerAnswer
 from nodes.rooms.client.server_link import ServerLink
 from nodes.rooms.clients.auth_monitor import REFUSED_US, not_reached_result
 from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
-from nodes.rooms.wire.messages import NOT_ACTIVE, NOT_RETRIED, Res, ServerRequest
+from nodes.rooms.wire.messages import NO_ACTIVE_SERVER, NOT_ACTIVE, NOT_RETRIED, Res, ServerRequest, is_copy_shortage
 from nodes.rooms.wire.older_releases import too_old_refusal
 from projections.rooms.commands import BAD_FIELD, BUSY, UNAVAILABLE, Proposal
 
@@ -122,7 +122,10 @@ class Channel:
             return None
         transaction_id, links = call.request.transaction_id, self._links.values()
         labels = {link: f"{principals.server(link.server)} at {link.endpoint}" for link in links}
-        refusals = sorted(call.refusals.values(), key=lambda refusal: refusal.code == NOT_ACTIVE)
+        # A backup's NOT_ACTIVE explains the least, so it comes last.
+        refusals = sorted(
+            call.refusals.values(), key=lambda res: (res.code == NOT_ACTIVE, not is_copy_shortage(res.reason))
+        )
         for refusal in refusals:
             if refusal.code in (*NOT_RETRIED, BAD_FIELD):
                 return refusal
@@ -133,5 +136,5 @@ class Channel:
         if refusals:
             return refusals[0]
         if call.waits_for_servers or any(link.is_established for link in links):
-            return Res(transaction_id, UNAVAILABLE, NOT_ACTIVE, "no active server is known")
+            return Res(transaction_id, UNAVAILABLE, NOT_ACTIVE, NO_ACTIVE_SERVER)
         return not_reached_result(transaction_id, list(labels.values()))

@@ -19,6 +19,7 @@ from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.client.connection import MAINTENANCE_US, PrimaryConnection
 from nodes.rooms.client.routing import build_acceptance, build_booking, configured_program_ids
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
+from nodes.rooms.wire.messages import is_copy_shortage
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of
@@ -30,6 +31,9 @@ if TYPE_CHECKING:
 
 POSITIONS_MAX: Final = 100
 """How many of the primary's log positions are kept, at most one for each MAINTENANCE_US."""
+
+SHORTAGE_VALID_US: Final = 5_000_000
+"""How long a heartbeat's report of too few copies is believed. On a busy machine, the next heartbeat may be late."""
 
 IN_DOUBT_MAX: Final = 5_000
 """How many bookings with an unknown outcome are remembered."""
@@ -93,6 +97,14 @@ class DirectClient(PrimaryConnection):
         """Like `first_position_after`, but from the newest heartbeat."""
         positions = self._heartbeat_positions.copy()
         return next((seq for arrived_us, seq in reversed(positions) if arrived_us > boot_us), None)
+
+    @property
+    def copy_shortage(self) -> str | None:
+        """The newest primary's reason for refusing requests if it has fewer than `min_copies` copies, or None."""
+        oldest_us = read_clock().boot_us - max(SHORTAGE_VALID_US, self._silence_us)
+        recent = [heartbeat for heartbeat, arrival in list(self.heartbeats.values()) if arrival.boot_us > oldest_us]
+        newest = max(recent, key=lambda heartbeat: (heartbeat.epoch, heartbeat.role == "primary"), default=None)
+        return newest.waits_for if newest is not None and is_copy_shortage(newest.waits_for) else None
 
     def _booking_call(self, submission: Submission, message: Reserve | Answer, started_us: int) -> PendingCall:
         within_us = started_us + self.config.timing.answer_ms * 1_000 - read_clock().boot_us

@@ -30,13 +30,13 @@ def new_question() -> PositionRequest:
     return PositionRequest(str(uuid4()))
 
 
-def position_in(answer: ServerAnswer | None) -> Receipt:
+def position_in(answer: ServerAnswer | None, copy_shortage: str | None = None) -> Receipt:
     """Return the position that the answer to a question reports. Raises NoPosition."""
     if isinstance(answer, Res) and answer.receipt is not None:
         return answer.receipt
     if isinstance(answer, Res) and answer.code == BAD_FIELD:
         raise ServersTooOld("the primary is too old to report its position")
-    raise NoPosition("no primary responded")
+    raise NoPosition(copy_shortage or "no primary responded")
 
 
 def ask_position(config: ClusterConfig, deadline_s: float) -> Receipt:
@@ -44,8 +44,9 @@ def ask_position(config: ClusterConfig, deadline_s: float) -> Receipt:
     sender, within_us = Sender(config), int((deadline_s - time.monotonic()) * 1_000_000)
     for principal in _principals_that_may_ask(config):
         with suppress(KeysError):
-            [answer] = sender.connection(principal).ask([new_question()], within_us, waits_for_servers=True)
-            return position_in(answer)
+            connection = sender.connection(principal)
+            [answer] = connection.ask([new_question()], within_us, waits_for_servers=True)
+            return position_in(answer, connection.copy_shortage)
     raise NoPosition("there is no web, operator or faculty key here with which to ask the primary")
 
 

@@ -215,9 +215,11 @@ class Sender:
     def _ask_primary(
         self, key: Principal, messages: Sequence[RegistrarRequest | Reserve | Answer]
     ) -> list[RegistrarAnswer | Proposal]:
-        answers = self.connection(key).ask(messages, self.config.timing.answer_ms * 1_000)
+        connection = self.connection(key)
+        answers = connection.ask(messages, self.config.timing.answer_ms * 1_000)
         return [
-            answer or Res(message.transaction_id, UNKNOWN, None, f"no primary answered {key}")
+            answer
+            or Res(message.transaction_id, UNKNOWN, None, connection.copy_shortage or f"no primary answered {key}")
             for message, answer in zip(messages, answers, strict=True)
         ]
 

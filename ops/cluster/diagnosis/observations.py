@@ -15,7 +15,14 @@ from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
 from nodes.process.disk_space import disk_status
 from nodes.process.host_names import unresolved_names
-from ops.cluster.status_polling import Plain, connected_processes, process_entries, process_label, should_be_running
+from ops.cluster.status_polling import (
+    Plain,
+    connected_processes,
+    find_primary_lacking_copies,
+    process_entries,
+    process_label,
+    should_be_running,
+)
 from ops.cluster.status_web import WEB_STARTING
 from ops.config.directory import RESTORED_FROM_FILE
 from ops.config.machines import MACHINE_FILE, WITNESS, list_machines
@@ -105,7 +112,8 @@ class Observations:
         self.witness_write_error = self._find_witness_write_error()
         self.is_witness_blocked = self.is_witness_empty or self.witness_write_error is not None
         self.primary = self._find_primary()
-        self.primary_lacking_copies = self._find_primary_lacking_copies()
+        lacking_copies = find_primary_lacking_copies(status["servers"])
+        self.primary_lacking_copies = None if lacking_copies is None else process_label(lacking_copies)
         self.in_sync = self._find_in_sync_servers()
         self.blocking_backups = self._find_backups_blocking_commit()
         self.blocked_links = list(self._find_blocked_links())
@@ -135,7 +143,12 @@ class Observations:
 
     @property
     def can_commit(self) -> bool:
-        return self.primary is not None and not self.blocking_backups and not self.servers[self.primary]["waits_for"]
+        if self.primary is None or self.blocking_backups:
+            return False
+        if self.servers[self.primary]["alive"]:
+            return not self.servers[self.primary]["waits_for"]
+        # A primary that works removes a backup that it has lost, and the backup learns that from the witness.
+        return not any(self.is_cut(label, self.primary) and self.reaches_witness(label) for label in self.in_sync)
 
     @property
     def can_fail_over(self) -> bool:
@@ -146,6 +159,11 @@ class Observations:
     def must_keep_running(self, labels: Iterable[str]) -> bool:
         """Return whether stopping these processes would stop a cluster that still commits."""
         return self.can_commit and not self.can_fail_over and not self.in_sync.isdisjoint(labels)
+
+    def is_cut(self, first: str, second: str) -> bool:
+        """Return whether either of two servers reports that it cannot connect to the other."""
+        unreachable = {label: self.servers[label]["unreachable"] or {} for label in (first, second)}
+        return first in unreachable[second] or second in unreachable[first]
 
     def reaches_witness(self, server: str) -> bool:
         if self.witness is None:
@@ -176,14 +194,6 @@ class Observations:
         # The primary's HTTP port may be closed to the observer, while its clients receive its heartbeats.
         followed = {f"server-{process['follows']}" for process in self.processes.values() if process.get("follows")}
         return min((followed & self.servers.keys()) - self.answering_processes, default=None)
-
-    def _find_primary_lacking_copies(self) -> str | None:
-        """Return the newest primary if it refuses requests because of `min_copies`. It may not be active yet."""
-        newest_epoch = max(server["epoch"] or 0 for server in self.servers.values())
-        for label, server in self.servers.items():
-            if server.get("lacks_copies") and server["epoch"] == newest_epoch:
-                return label
-        return None
 
     def _find_in_sync_servers(self) -> set[str]:
         if self.witness is None:
@@ -218,10 +228,10 @@ class Observations:
             unreachable = dict(process.get("unreachable") or {})
             for name, endpoints in (process.get("unreached") or {}).items():
                 unreachable[f"server-{name}"] = endpoints
-            # A web interface with a key is connected to the primary as soon as it receives a heartbeat.
+            # A web interface with a key follows a primary as soon as it receives a heartbeat, unless it is refused.
             is_started_web = process.get("kind") == "web" and process["waits_for"] != WEB_STARTING
             is_unconnected_web = is_started_web and process["key"] and not process["follows"]
-            if is_unconnected_web and self.primary and not self.primary_lacking_copies:
+            if is_unconnected_web and self.primary and self.can_commit:
                 unreachable[self.primary] = [self.servers[self.primary][port] for port in ("requests", "heartbeats")]
             for target, endpoints in unreachable.items():
                 if target in self.answering_processes:

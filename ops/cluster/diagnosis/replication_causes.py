@@ -68,10 +68,33 @@ def find_lost_log(cluster: Observations) -> Iterator[DetectedCause]:
         yield DetectedCause(Text("log_lost"), None, [Text("restore_directory")], explained_processes=cluster.servers)
 
 
+def find_stuck_primary(cluster: Observations) -> Iterator[DetectedCause]:
+    """Yield a cause if a cut keeps the primary from committing, and the other servers could serve without it."""
+    primary = cluster.primary_lacking_copies or cluster.primary
+    if primary is None or cluster.witness is None or cluster.is_witness_blocked or cluster.can_commit:
+        return
+    backups = [label for label, server in cluster.servers.items() if server["alive"] and label != primary]
+    has_lost_witness = WITNESS in (cluster.servers[primary]["unreachable"] or {})
+    for label in backups:
+        is_eligible = cluster.servers[label]["ready"] and cluster.reaches_witness(label)
+        copies = sum(not cluster.is_cut(label, other) for other in backups)  # including its own
+        has_enough_copies = copies >= (cluster.servers[label].get("min_copies") or 1)
+        if is_eligible and has_enough_copies and (has_lost_witness or cluster.is_cut(label, primary)):
+            problem = Text("stuck_primary", process=primary, successor=label)
+            step = Text("stop_primary", process=primary)
+            yield DetectedCause(problem, cluster.machine_of[primary], [step], explained_processes=[primary])
+            return
+
+
 def find_too_few_copies(cluster: Observations) -> Iterator[DetectedCause]:
     if (primary := cluster.primary_lacking_copies) is not None:
-        problem = Text("too_few_copies", process=primary, min_copies=cluster.servers[primary]["min_copies"])
-        yield DetectedCause(problem, None, [Text("restore_copies", process=primary)], explained_processes=[primary])
+        min_copies = cluster.servers[primary]["min_copies"]
+        steps = [Text("restore_copies"), Text("lower_min_copies", process=primary)]
+        # On the primary's machine, servers that are cut off look the same as servers that are down.
+        if len(cluster.servers) > min_copies:
+            steps.insert(1, Text("stop_if_cut_off", process=primary))
+        problem = Text("too_few_copies", process=primary, min_copies=min_copies)
+        yield DetectedCause(problem, None, steps, explained_processes=[primary])
 
 
 def find_different_states(cluster: Observations) -> Iterator[DetectedCause]:

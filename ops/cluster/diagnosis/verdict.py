@@ -30,6 +30,7 @@ CAUSE_FINDERS: Final = (
     replication_causes.find_failing_witness_disk,
     replication_causes.find_empty_witness,
     replication_causes.find_lost_log,
+    replication_causes.find_stuck_primary,
     replication_causes.find_too_few_copies,
     replication_causes.find_different_states,
     replication_causes.find_waiting_servers,

@@ -12,7 +12,7 @@ from nodes.rooms import principals
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.messages import DirectoryRequest, Receipt
+from nodes.rooms.wire.messages import DirectoryRequest, Receipt, is_copy_shortage
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.cluster.grants.model import AccessGrant, ChangeRejected, GrantRefused, NoPrimary
 from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE
@@ -38,6 +38,8 @@ class GrantLog:
     ) -> None:
         self._config, self._machine_name, self.user = config, machine, user
         self._directory = directory or Directory()
+        self.copy_shortage: str | None = None
+        """The primary's reason if the last change failed for lack of copies."""
 
     @property
     def directory(self) -> Directory:
@@ -135,6 +137,7 @@ class GrantLog:
         except KeysError:
             return False
         assert isinstance(answer, Res), "only a request about a term gets another reply"
+        self.copy_shortage = answer.reason if is_copy_shortage(answer.reason) else None
         if answer.status == ACCEPTED:
             if answer.receipt is not None:
                 self.wait_for_receipt(answer.receipt)

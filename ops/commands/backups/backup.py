@@ -23,7 +23,7 @@ from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.process.jobs import BACKUP_STATUS_FILE, encode_job_status, read_job_status
 from ops.backups.copies import copy_checkpoints, copy_log, copy_settings, read_log_origin, verify_copy
 from ops.backups.web_files import write_web_backup
-from ops.cluster.status_polling import Plain, fetch_cluster_status
+from ops.cluster.status_polling import Plain, explain_no_response, fetch_cluster_status
 from ops.commands.cluster.grants import open_grant_log
 from ops.commands.terminal.options import directory_option
 from ops.commands.terminal.wrapping import echo
@@ -179,4 +179,4 @@ def _report_missing_events(source: LogSource, local: Plain, servers: Sequence[Pl
     if source.why_outdated and source.position is None:
         echo(f"warning: {source.why_outdated}: the backup may lack later events", err=True)
     elif source.note and not any(server["active"] for server in servers):
-        echo(f"warning: {cause}, and no primary responded: the backup may lack later events", err=True)
+        echo(f"warning: {cause}, and {explain_no_response(servers)}: the backup may lack later events", err=True)

@@ -176,7 +176,7 @@ def _list_or_revoke_grants(store: GrantStore, name: str, *, compromised: bool) -
     if not grants:
         return
     if compromised:
-        warn_if_not_replicated(store.revoke(grants, reason=COMPROMISED), "the revocation applies")
+        warn_if_not_replicated(store, store.revoke(grants, reason=COMPROMISED), "the revocation applies")
         click.echo(f"revoked, because they were created on machine {name}:")
     else:
         click.echo(f"created on machine {name}, and still valid unless you repeat this with --compromised:")
@@ -185,7 +185,7 @@ def _list_or_revoke_grants(store: GrantStore, name: str, *, compromised: bool) -
 
 
 def _revoke_session_key(config: ClusterConfig, store: GrantStore, key: SessionKey) -> None:
-    warn_if_not_replicated(store.revoke_keys(SESSION_KEY_OWNER, [key.fingerprint]), "the session key is revoked")
+    warn_if_not_replicated(store, store.revoke_keys(SESSION_KEY_OWNER, [key.fingerprint]), "the session key is revoked")
     click.echo(f"revoked and replaced the session key {key.fingerprint}, so its users must sign in again")
     remedy = "replace it at the provider, and on every server's machine"
     echo(f"warning: the old machine has the client secret of [web.oidc]; {remedy}", err=True)

@@ -31,11 +31,11 @@ def open_grant_store(config: ClusterConfig, directory: Path) -> GrantStore:
     return GrantStore(config, directory, open_grant_log(config))
 
 
-def warn_if_not_replicated(is_shared: bool, effect: str) -> None:
+def warn_if_not_replicated(store: GrantStore, is_shared: bool, effect: str) -> None:
     """Warn that a change, whose `effect` is such as "the token works", has not reached the other machines."""
     if not is_shared:
         echo(
-            f"warning: no primary responded, so {effect} only on this machine; "
-            "its web interface will forward the change when there is a primary",
+            f"warning: {effect} only on this machine ({store.log.copy_shortage or 'no primary responded'}); "
+            "its web interface will forward the change when the cluster serves again",
             err=True,
         )

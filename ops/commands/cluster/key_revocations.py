@@ -58,8 +58,9 @@ def log_key_revocations(
     tokens = store.tokens_tied_to_keys(owner, fingerprints)
     if not store.revoke_keys(owner, fingerprints) or log is None:
         echo(
-            "warning: no primary responded, so the key and its sessions and tokens still work on other machines; "
-            "this machine's web interface will forward the revocation when there is a primary",
+            "warning: the key and its sessions and tokens still work on other machines "
+            f"({store.log.copy_shortage or 'no primary responded'}); "
+            "this machine's web interface will forward the revocation when the cluster serves again",
             err=True,
         )
         return LoggedRevocation(tokens)

@@ -12,9 +12,11 @@ from typing import Any, Final
 import click
 
 from es.log.directory_lock import lock_holder_pid
-from ops.cluster.status_polling import fetch_cluster_status, in_sync_server_names
+from nodes.config.cluster import ClusterConfig
+from ops.cluster.outage_advice import describe_outage
+from ops.cluster.status_polling import fetch_cluster_status, find_primary_lacking_copies, in_sync_server_names
 from ops.commands.terminal.options import config_option, directory_option
-from ops.config.cluster_options import load_configuration
+from ops.config.cluster_options import ClusterOptions
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 
 WITHIN_S: Final = 5.0
@@ -38,10 +40,17 @@ def switchover(directory: Path, config_file: Path | None) -> None:
     Example:
       aulario switchover --dir cluster
     """
-    config = load_configuration(directory, config_file)
+    cluster = ClusterOptions(directory, config_file)
+    try:
+        _hand_over(cluster.load_configuration())
+    except OperationError as error:
+        raise OperationError("\n".join((str(error), *describe_outage(cluster))), error.kind) from None
+
+
+def _hand_over(config: ClusterConfig) -> None:
     cluster_status = fetch_cluster_status(config)
     primary = _find_primary(cluster_status)
-    if any(server["lacks_copies"] for server in ([primary] if primary else cluster_status["servers"])):
+    if find_primary_lacking_copies(cluster_status["servers"]):
         raise OperationError("fewer than min_copies servers are in sync and responding: see aulario status", REFUSED)
     if primary is None:
         raise OperationError("the cluster has no primary: see aulario status", UNREACHABLE)

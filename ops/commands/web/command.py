@@ -206,7 +206,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     feed, path, is_shared = grants.create_feed(kind, name)
     click.echo(f"Created feed {feed.id} for {kind} {printable_text(name)}. Its URL is shown only once:", err=True)
     click.echo(f"{_proxy_url(config) or web_base_url(config)}{path}")
-    warn_if_not_replicated(is_shared, "the feed works")
+    warn_if_not_replicated(grants, is_shared, "the feed works")
     if _proxy_url(config) is None and local_web_interface(config).https_host is None:
         click.echo("The URL works only on this machine, because [web] has no proxy and no certificate.", err=True)
     if not terms_shown_in_feeds(history):
@@ -253,7 +253,7 @@ def revoke(feed_id: str, directory: Path) -> None:
         raise OperationError("no calendar feed has that id; `aulario web calendar list` shows the ids", USAGE)
     is_shared = grants.revoke([feed])
     click.echo(f"Revoked feed {feed.id} for {feed.subject} {printable_text(feed.name)}.")
-    warn_if_not_replicated(is_shared, "the revocation applies")
+    warn_if_not_replicated(grants, is_shared, "the revocation applies")
 
 
 def warn_if_zone_is_unknown() -> None:

@@ -69,12 +69,13 @@ def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
     from ops.text.translations import get_translations
     from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token
 
+    people = _open_user_sessions(directory)
     try:
-        secret, is_shared = create_token(_open_user_sessions(directory), name, principals or (READ_ONLY,))
+        secret, is_shared = create_token(people, name, principals or (READ_ONLY,))
     except TokenRefused as error:
         raise OperationError(get_translations("en")(error.key, **error.values), USAGE) from None
     click.echo(secret)
-    warn_if_not_replicated(is_shared, "the token works")
+    warn_if_not_replicated(people.grants, is_shared, "the token works")
 
 
 @token.command("list")
@@ -126,7 +127,7 @@ def revoke(name: str, directory: Path) -> None:
         )
     is_shared = people.grants.revoke(tokens)
     click.echo(f"Revoked token {name}.")
-    warn_if_not_replicated(is_shared, "the revocation applies")
+    warn_if_not_replicated(people.grants, is_shared, "the revocation applies")
 
 
 def _open_user_sessions(directory: Path) -> UserSessions:

@@ -141,7 +141,7 @@ def send_answers(sender: Sender, planned: Sequence[PlannedAnswer]) -> list[Answe
     for each in planned:
         # Without a primary, every further answer would wait for its own timeout.
         if results and results[-1].outcome == UNKNOWN:
-            reply = Res(each.answer.transaction_id, UNKNOWN_STATUS, reason="not sent, because no primary answered")
+            reply = Res(each.answer.transaction_id, UNKNOWN_STATUS, reason="not sent, because an earlier answer failed")
             results.append(AnswerResult(each, UNKNOWN, reply))
         else:
             results.append(_send_answer(sender, each))

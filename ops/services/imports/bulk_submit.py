@@ -289,8 +289,8 @@ class BulkSubmission:
         """Send a command to the servers and return the reply. Raise OperationError if there is none, or KeysError."""
         answer = self._sender.send(request._replace(attribution=self._attribution), principal)
         _require_accepted_import(answer)
-        if is_unanswered(answer):
-            raise ImportInterrupted(f"no primary answered {principal}", UNREACHABLE)
+        if isinstance(answer, Res) and is_unanswered(answer):
+            raise ImportInterrupted(str(answer.reason), UNREACHABLE)
         if "since" in ignored_fields(request, answer):
             self.ignored_notes[request.transaction_id] = PAST_CHANGED
         self._change_receipts.append(answer.receipt)

@@ -40,7 +40,7 @@ class UnknownFaculties:
             action = PageAction(request, "added faculties", faculties=offer.names)
             answer = await action.send(commands, DirectoryRequest(str(uuid4()), offer.to_directory_change))
             if answer is None:
-                self.error = "no primary answered"
+                self.error = "the cluster did not confirm the change"
             elif isinstance(answer, Res) and answer.status != ACCEPTED:
                 self.error = answer.reason or answer.status
         return self.error is None

@@ -98,6 +98,9 @@ class Dispatcher:
         return _apply_etag(request, response) if endpoint.method == "GET" else response
 
     def _error_response(self, request: Request, error: ApiError) -> Response:
+        shortage = self._api.follower.primary.copy_shortage
+        if error.problem.status == 503 and shortage and shortage not in error.problem.detail:
+            error.problem.detail = f"{shortage}; {error.problem.detail}"
         if error.problem.status == 503 and wants_event_stream(request):
             endpoint, _ = self._cached_find_route(request.method, request.scope["raw_path"])
             if EVENT_STREAM in endpoint.media_types:
@@ -136,7 +139,7 @@ class Dispatcher:
             raise unauthorized_error()
         is_write = request.method not in ("GET", "HEAD")
         if is_write and grants.is_unlogged(token) and not await asyncio.to_thread(grants.copy_to_log, token):
-            raise unavailable_error("no primary can be reached")
+            raise unavailable_error("the cluster could not store this token")
         return Call(self._api, request, token)
 
 

@@ -191,7 +191,7 @@ def _recorder(call: Call, write: WriteCall, act: str, **details: object) -> Call
 
 
 def _raise_unanswered() -> NoReturn:
-    raise unavailable_error("no primary answered")
+    raise unavailable_error("the outcome is not known yet")
 
 
 _PLANNERS: Final = {"plan_change": changes.plan_change, "plan_release": changes.plan_release}

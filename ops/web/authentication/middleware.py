@@ -55,7 +55,10 @@ class LoginRequiredMiddleware:
             if person is not None and not await self._bind_if_needed(scope, person):
                 person = None
         except NoPrimary:
-            await _unavailable(connection, "session.no_primary")(scope, receive, send)
+            text_key = (
+                "follower.too_few_copies" if self._user_sessions.grants.log.copy_shortage else "session.no_primary"
+            )
+            await _unavailable(connection, text_key)(scope, receive, send)
             return
         connection.state.identified_user = person
         if person is not None and person.refusal:

@@ -76,7 +76,7 @@ class PositionTracker:
         """Return why the read model may be more than LEVEL_WITHIN_US old, or None."""
         if self.confirmed_at is not None and read_clock().boot_us - self.confirmed_at.boot_us <= LEVEL_WITHIN_US:
             return None
-        return self.failure or NO_PRIMARY
+        return self._primary.copy_shortage or self.failure or NO_PRIMARY
 
     async def _ask_repeatedly(self) -> None:
         while True:

@@ -47,6 +47,12 @@ class PrimaryLink:
         if client is not None:
             client.close()
 
+    @property
+    def copy_shortage(self) -> str | None:
+        """The primary's reason for refusing requests if it has too few copies, or None."""
+        client = self.client
+        return None if client is None else client.copy_shortage
+
     def start_timing(self) -> Callable[[], None]:
         """Return a function to call when a request stops waiting. It records the wait if the primary has changed."""
         before, began_us = self._newest_primary(), read_clock().boot_us
@@ -73,7 +79,7 @@ class PrimaryLink:
         limit_us = max(LEVEL_WITHIN_US, 3_000 * self._config.timing.hb_interval_ms)
         position = client.first_position_after(read_clock().boot_us - limit_us)
         if position is None:
-            return NO_PRIMARY
+            return client.copy_shortage or NO_PRIMARY
         return None if seq >= position else BEHIND
 
     def lacks_event(self, seq: int, since_us: int) -> bool:

@@ -138,6 +138,8 @@ def _follower_freshness(follower: LogFollower) -> live_updates.Freshness:
     """Convert the log follower's status to the staleness indicator that all pages show."""
     status = follower.freshness()
     warnings: tuple[str, ...] = () if status.divergence_seq is None else ("follower.differ",)
+    if follower.primary.copy_shortage:
+        warnings = (*warnings, "follower.too_few_copies")
     if follower.positions.failure is not None:
         return live_updates.Freshness(
             "silent", follower.current_until_us(), warnings=(*warnings, "follower.unconfirmed")

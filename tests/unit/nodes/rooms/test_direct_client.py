@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 import zmq
 
+from es.replication.replica import TOO_FEW_COPIES
 from nodes.config.cluster import NONE, TimingConfig, single_host_config
 from nodes.replication.heartbeat_format import ServerHeartbeat, encode_node_heartbeat
 from nodes.rooms import wire
@@ -31,6 +32,7 @@ PROPOSAL = Proposal("t1", ("A-1",), (), (), 5)
 EXPIRED = Res("t1", "CANCELED", "ACK_TIMEOUT", "too late", receipt=RECEIPT)
 RELEASE = ReleaseRequest("t1", 2, "a leak")
 RELEASED = Res("t1", "CANCELED", "RELEASED", "given back", receipt=RECEIPT)
+SHORTAGE = TOO_FEW_COPIES.format(min_copies=2)
 
 
 class FakeServer:
@@ -54,8 +56,8 @@ class FakeServer:
         # libzmq releases a closed socket's port in the background, which a real server's bind allows for.
         self.router = sockets.bind_request_router(self._context, self.endpoints["requests"], OPEN)
 
-    def send_heartbeats_until(self, condition, what):
-        heartbeat = ServerHeartbeat("a", "primary", 1, 0, True, self.endpoints["requests"], ("a",))
+    def send_heartbeats_until(self, condition, what, **fields):
+        heartbeat = ServerHeartbeat("a", "primary", 1, 0, True, self.endpoints["requests"], ("a",))._replace(**fields)
         wait_for(lambda: self.publisher.send(encode_node_heartbeat(heartbeat)) or condition(), what)
 
     def receive(self):
@@ -184,3 +186,25 @@ def test_closing_ends_a_request_in_flight_as_unknown(servers, client):
     assert result.result(0).status == "UNKNOWN"
     assert client.submit(1, ProgramRequest("Optics", 1, 0, "2025-2", "first")).result(0).status == "UNKNOWN"
     assert client.submit(1, ProgramRequest("Optics", 1, 0, "2025-2", "other")).result(0).status == "UNAVAILABLE"
+
+
+def test_shortage_of_copies_is_reported_instead_of_a_backups_earlier_refusal(client):
+    answers = []
+    call = PendingCall(HOLD, LONG_US, answers.append)
+    call.record_refusal("b", Res("t1", "UNAVAILABLE", "NOT_ACTIVE", "this server is not the active one"), 0)
+    call.record_refusal("a", Res("t1", "UNAVAILABLE", "NOT_ACTIVE", SHORTAGE), 0)
+    call.deadline_us = 0
+    client.start_calls([call])
+    assert wait_for(lambda: answers, "the failure")[0].reason == SHORTAGE
+
+
+def test_unknown_outcome_names_a_shortage_of_copies_until_there_is_a_newer_primary(servers, client):
+    primary, successor = servers
+    with ThreadPoolExecutor(1) as pool:
+        answer = pool.submit(Sender(client.config, direct=client).send, RELEASE, OPERATOR)
+        primary.receive()
+        primary.send_heartbeats_until(lambda: client.copy_shortage, "the shortage", waits_for=SHORTAGE)
+        client._channels[0].calls["t1"].deadline_us = 0
+        assert (answer.result(WITHIN_S).status, answer.result().reason) == ("UNKNOWN", SHORTAGE)
+    successor.send_heartbeats_until(lambda: "b" in client.heartbeats, "the successor", node="b", epoch=2)
+    assert client.copy_shortage is None

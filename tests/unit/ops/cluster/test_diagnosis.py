@@ -4,6 +4,7 @@ import ast
 import json
 import re
 import time
+from copy import deepcopy
 from pathlib import Path
 
 import pytest
@@ -313,3 +314,74 @@ def test_verdict_warns_if_min_copies_needs_every_server_that_is_in_sync():
     status, processes = recorded("web-interface-dead")
     processes["server-a"].update(min_copies=2)
     assert diagnose(status).summary.endswith("(server-a, server-b); stopping one stops the service")
+
+
+def three_servers(min_copies, *cuts):
+    """Return a cluster with the primary a, in which each (first, second) of `cuts` cannot connect to each other."""
+    status, processes = recorded("healthy")
+    status["servers"].append(deepcopy(processes["server-b"]) | {"name": "c", "key": None})
+    status["machines"].append({"name": "c", "host": "10.0.0.14", "processes": ["server-c"]})
+    processes["server-c"] = status["servers"][-1]
+    for process in (*status["servers"], status["witness"]):
+        process.update(in_sync=["a", "b", "c"], min_copies=min_copies)
+    for first, second in cuts:
+        for source, target in ((first, second), (second, first)):
+            if source != "witness":
+                processes[source]["unreachable"][target] = ["tcp://10.0.0.1:5556"]
+                processes[source]["connected"] = sorted({*processes[source]["connected"]} - {target})
+    for label in ("web-a", "web-b"):  # each refusal makes an interface drop the primary
+        processes[label].update(follows=None, waits_for="not confirmed")
+    return status, processes
+
+
+def isolated_primary(*further_cuts):
+    status, processes = three_servers(2, ("server-a", "server-b"), ("server-a", "server-c"), *further_cuts)
+    processes["server-a"].update(lacks_copies=True, waits_for="min_copies is 2")
+    return status, processes
+
+
+def hide_from_observer(server):
+    configured = ("name", "requests", "heartbeats", "data", "http")
+    server.update(dict.fromkeys(server.keys() - {*configured}), alive=False)
+
+
+@pytest.mark.parametrize("further_cuts", [(), [("server-c", "witness")]])
+def test_stopping_a_stuck_primary_is_advised_before_lowering_min_copies(further_cuts):
+    *links, stuck, shortage = diagnose(isolated_primary(*further_cuts)[0]).causes
+    assert {f"machines a and {name} cannot connect to each other" for name in "bc"} <= {link.message for link in links}
+    assert (stuck.code, stuck.machine, shortage.code) == ("stuck_primary", "a", "too_few_copies")
+    assert "stop server-a" in stuck.next_step
+
+
+@pytest.mark.parametrize(
+    "further_cuts", [[("server-b", "server-c")], [("server-b", "witness"), ("server-c", "witness")]]
+)
+def test_primary_is_not_called_stuck_if_no_other_server_could_serve(further_cuts):
+    assert set(codes(isolated_primary(*further_cuts)[0])) <= {"partition", "blocked_link", "too_few_copies"}
+
+
+def test_stuck_primary_is_found_from_a_machine_that_cannot_reach_it():
+    status, processes = isolated_primary()
+    status["observer"]["machine"] = "b"
+    hide_from_observer(processes["server-a"])
+    assert (diagnose(status).verdict, codes(status)) == ("down", ["status_blocked", "stuck_primary"])
+
+
+def test_stuck_primarys_own_machine_also_advises_stopping_it_first():
+    status, processes = isolated_primary()
+    hide_from_observer(processes["server-b"])
+    hide_from_observer(processes["server-c"])
+    assert re.search("stop server-a.*lower min_copies", diagnose(status).causes[-1].next_step)
+
+
+def test_primary_of_a_pair_that_needs_two_copies_must_not_be_stopped():
+    status, processes = recorded("one-way-firewall")
+    processes["server-a"].update(min_copies=2, lacks_copies=True, waits_for="min_copies is 2")
+    processes["server-b"].update(min_copies=2, ready=True)
+    assert codes(status) == ["blocked_link", "too_few_copies"]
+    assert "stop server-a" not in repr(diagnose(status))
+
+
+def test_idle_primary_without_the_witness_and_one_backup_is_stuck():
+    status, _ = three_servers(1, ("server-a", "witness"), ("server-a", "server-b"))
+    assert (diagnose(status).verdict, codes(status)) == ("down", ["blocked_link", "partition", "stuck_primary"])

@@ -163,3 +163,8 @@ def test_burst_of_alerts_is_cut_short_and_later_alerts_are_printed_again():
     assert notice == "alert: further alerts are only recorded in the log for the next 30 s"
     console.alerts.append(alert(1_000))
     assert console.poll("ab") == ["alert: not enough rooms for a request in term 2026-2 (seq 1000)"]
+
+
+def test_new_primary_that_lacks_copies_is_not_reported_as_missing():
+    lines = Console().poll("b", seconds=10, lacks_copies=True, waits_for="min_copies is 2")
+    assert lines == ["no commits for 5 s; server b: min_copies is 2"]

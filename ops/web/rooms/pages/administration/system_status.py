@@ -50,13 +50,14 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
     async def show_system_page(request: Request) -> Response:
         cluster_status, translate = await status_cache.get_status(), translations_for(request)
         rows = list(_process_rows(cluster_status, translate))
+        cluster = Observations(cluster_status.responses)
         return render_template(
             request,
             "rooms/system.html",
             rows=rows,
-            jobs=list(Observations(cluster_status.responses).jobs()),
+            jobs=list(cluster.jobs()),
             diagnosis=diagnose(cluster_status.responses, translate.language),
-            summary=_cluster_headline(cluster_status.responses["servers"], follower, translate),
+            summary=_cluster_headline(cluster, follower, translate),
             latency=latency_cells(cluster_status.latencies_us, translate),
             failovers=last_failovers(follower.history, translate),
             is_operator=operator_principal(current_user(request)) is not None,
@@ -65,22 +66,19 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
     return [PageRoute("/sistema", show_system_page, Access.STAFF)]
 
 
-def _cluster_headline(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:
+def _cluster_headline(cluster: Observations, follower: LogFollower, translate: Translations) -> Markup:
     """Return the headline that names the active server and the number of copies of each confirmation."""
-    active_servers = [server for server in servers if server["active"]]
-    if any(server.get("lacks_copies") for server in active_servers or servers):
-        return translate.translate_html("system.too_few_copies")
-    if len(active_servers) != 1:
+    if cluster.primary is None and cluster.primary_lacking_copies is None:
         return translate.translate_html("system.nobody")
-    name, leader = active_servers[0]["name"], follower.log.current_primary()
+    if cluster.primary is None or not cluster.can_commit:
+        return translate.translate_html("system.cannot_commit")  # the diagnosis below it gives the cause
+    name, leader = cluster.servers[cluster.primary]["name"], follower.log.current_primary()
     serving_text = translate.translate_html("system.serves", server=name)
     if leader is not None and leader.name == name:
         serving_text = translate.translate_html(
             "system.serves_since", server=name, when=format_date_and_time(leader.since_us)
         )
-    return Markup(" ").join(
-        (serving_text, translate.translate_html("system.copies", count=len(active_servers[0]["in_sync"])))
-    )
+    return Markup(" ").join((serving_text, translate.translate_html("system.copies", count=len(cluster.in_sync))))
 
 
 def _process_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
@@ -105,7 +103,9 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync_server_names(answers, server) for server in servers if server["active"]), set())
     for node in servers:
-        role = "serves" if node["active"] else "copies" if node["name"] in copies else "catches_up"
+        role = (
+            "serves" if node["active"] or node["lacks_copies"] else "copies" if node["name"] in copies else "catches_up"
+        )
         role = role if node["alive"] else "silent"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield ProcessRow(

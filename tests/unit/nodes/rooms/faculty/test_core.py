@@ -10,6 +10,7 @@ from typing import TypeVar
 import pytest
 
 from es.replication.clock_reading import ClockReading
+from es.replication.replica import TOO_FEW_COPIES
 from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import wire
 from nodes.rooms.faculty import finished_transactions
@@ -777,6 +778,14 @@ def test_timeout_message_reports_what_a_passive_server_is_waiting_for() -> None:
     faculty.heartbeat("b", active=False, waits_for="the witness does not answer")
     [reason] = reasons(faculty.core.tick(faculty.now))
     assert reason == "no active server is known; the witness does not answer"
+
+
+def test_timeout_message_does_not_call_a_primary_that_lacks_copies_unknown() -> None:
+    faculty, shortage = Faculty(), TOO_FEW_COPIES.format(min_copies=2)
+    faculty.ask()
+    faculty.ms = ANSWER_MS
+    faculty.heartbeat("b", active=False, waits_for=shortage)
+    assert reasons(faculty.core.tick(faculty.now)) == [shortage]
 
 
 def test_timeout_message_ignores_the_last_status_of_a_silent_server() -> None:
