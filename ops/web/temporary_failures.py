@@ -5,6 +5,7 @@ Neither is the request's fault. After a 503, a client sends the request again, a
 
 from __future__ import annotations
 
+import errno
 import logging
 from asyncio import CancelledError
 from collections.abc import Callable
@@ -42,7 +43,7 @@ class TemporaryFailureMiddleware:
         except ClientDisconnect:
             pass  # the request was never completed, and nobody awaits an answer
         except (Exception, CancelledError) as error:  # uvicorn cancels the requests that outlast its grace period
-            is_disk_error = isinstance(error, OSError) and error.errno in DISK_REFUSES
+            is_disk_error = isinstance(error, OSError) and error.errno in (*DISK_REFUSES, errno.EACCES)
             if has_started or not (is_disk_error or self._is_stopping()):
                 raise
             held_messages.clear()

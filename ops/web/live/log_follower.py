@@ -258,9 +258,10 @@ class LogFollower:
     def _follow_server_log(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> None:
         with wakeups:
             while not self._is_stopping.is_set():
-                if has_log(server.data):
-                    error_text = self._relay_updates(server, wakeups, loop)
-                    loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
+                with suppress(PermissionError):  # the reader has reported it, and must resume once access is restored
+                    if has_log(server.data):
+                        error_text = self._relay_updates(server, wakeups, loop)
+                        loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
                 self._is_stopping.wait(RETRY_S)
 
     def _relay_updates(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> str:
