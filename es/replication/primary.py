@@ -1,7 +1,7 @@
 """The primary role: batching, commits, replies, heartbeats, the in-sync set and handover.
 
-It implements rules R1, R3, R4, R6b, R7, R11-R13 and R20. Beacons are paced in beacons.py, reads wait in read_queue.py,
-and in_sync_set.py computes the members of a swap.
+It implements rules R1, R6b, R7, R11 and R13. progress.py tracks the backups, in_sync_set.py decides on changes of the
+in-sync set, beacons.py paces the beacons, and reads wait in read_queue.py.
 
 A `PrimaryRole` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
 epochs that this node starts in order to shrink or grow the in-sync set (R6b). If another node becomes primary, the
@@ -11,18 +11,15 @@ instance is discarded along with all speculative state.
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass
 from typing import Any
 
-from es.codec import Batch, BatchBuilder
+from es.codec import BatchBuilder
 from es.limits import (
     BATCH_BYTES_MAX,
     BATCH_ENTRIES_MAX,
     DECISION_EVENTS_MAX,
     DUE_EVENTS_PER_BATCH,
     ENTRY_BYTES_MAX,
-    JOIN_WINDOW_BATCHES,
-    MEMBERS_MAX,
     PIPELINED_BATCHES,
     TAIL_BATCHES_MAX,
     WAITERS_MAX,
@@ -31,12 +28,12 @@ from es.machine import Refused
 from es.replication import events
 from es.replication.application_runner import ApplicationRunner
 from es.replication.beacons import BeaconSender
-from es.replication.clock_reading import LONG_AGO_US, ClockReading
-from es.replication.commit_point import commit_point, count_copies
+from es.replication.clock_reading import ClockReading
+from es.replication.commit_point import commit_point
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, PublishFrame, Refusal, SendAnswers
 from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent
-from es.replication.in_sync_set import add_member, remove_members
+from es.replication.in_sync_set import InSyncChanges
 from es.replication.log_clock import LogClock
 from es.replication.messages import (
     NUMBER_END,
@@ -51,14 +48,13 @@ from es.replication.messages import (
     RolledBack,
     sorted_members,
 )
+from es.replication.progress import DISKS_HEARD_MAX as DISKS_HEARD_MAX
+from es.replication.progress import MEMBERS_HEARD_MAX as MEMBERS_HEARD_MAX
+from es.replication.progress import InFlightBatch as InFlightBatch
+from es.replication.progress import PeerProgress as PeerProgress
+from es.replication.progress import ProgressTracker
 from es.replication.read_queue import PendingRead as PendingRead
 from es.replication.read_queue import ReadQueue
-
-DISKS_HEARD_MAX = 4
-"""The number of disk ids tracked per node and epoch, besides those that commits wait for. The oldest is dropped."""
-
-MEMBERS_HEARD_MAX = 2 * DISKS_HEARD_MAX * MEMBERS_MAX
-"""The total number of members tracked per epoch. Messages from further members are ignored."""
 
 BATCH_ROOM_BYTES = 2 * ENTRY_BYTES_MAX
 """The free space that a batch needs to accept another request, so that a usual request's events fit."""
@@ -67,41 +63,14 @@ _FULL_BYTES = BATCH_BYTES_MAX - BATCH_ROOM_BYTES
 _FULL_ENTRIES = BATCH_ENTRIES_MAX - DECISION_EVENTS_MAX
 
 
-@dataclass(slots=True)
-class InFlightBatch:
-    """A batch that has been sent to the disk and the backups but is not committed yet, with its pending replies."""
-
-    batch: Batch
-    sealed_us: int
-    answers: list[ClientAnswer]
-
-
-@dataclass(slots=True)
-class PeerProgress:
-    """A backup's replication progress in this epoch, as known to the primary.
-
-    `beacon_us` is the stamp, and so the send time, of the last beacon that the backup acknowledged. `heard_us` is
-    when its last acknowledgement of any kind arrived.
-    """
-
-    durable_seq: int = 0
-    applied_seq: int = 0
-    beacon_us: int = 0
-    heard_us: int = LONG_AGO_US
-
-
 class PrimaryRole:
     """The state of a primary: it decides requests, replicates batches and releases replies once they commit.
 
     Attributes:
         opened: Whether the first batch of this period as primary has committed, and `min_copies` has been met.
-        pending: The member that is joining the in-sync set, if any. Commits already wait for it (R4).
         leaves: Whether a handover is in progress. No new requests are accepted meanwhile (R11).
         heir: The successor in a handover: a node that is known to have the whole log.
         first_epoch: The epoch in which this period as primary began.
-        shortage_since_us: Since when fewer than `min_copies` in-sync members have been responding, or None (R20).
-        has_excluded_backup: Whether a running backup cannot take part until the next epoch, because it has promised
-            that epoch, or its disk was believed to be replaced (R20).
     """
 
     def __init__(self, node: DataNode, now: ClockReading, cause: str, silence_us: int, promote_began_us: int) -> None:
@@ -116,27 +85,16 @@ class PrimaryRole:
         """The answers to requests that wrote nothing."""
         self.position_reads = ReadQueue()
         """The answers of `read_position`. They have their own queue, so that no batch in flight delays them."""
-        self.peers: dict[Member, PeerProgress] = {}
-        self._highest_acked_seq: dict[Member, int] = {}
-        self._replaced_members: set[Member] = set()
-        self._departed_members: dict[Member, int] = {}
-        """The backups that have stopped (R12), each with the stamp of the last beacon before that became known."""
+        self.tracker = ProgressTracker(node, self.flights, now.boot_us)
+        self.in_sync_changes = InSyncChanges(node, self.tracker, now.boot_us)
         self.leaves = False
         self.heir: str | None = None
         self._handover_stamp: int | None = None
-        self.pending: Member | None = None
         self.opened = False
         self.first_epoch = node.epoch
-        # A claim may have kept dead members. A new log is exempt, so that its application can queue a first event.
-        self.shortage_since_us = now.boot_us if node.min_copies > 1 and node.chain.head.seq else None
-        self.has_excluded_backup = False
         self._open_batch_answers: list[ClientAnswer] = []
         self._last_batch_request_count = 0
         self._unanswered_count = 0
-        self._join_target_seq = 0
-        self._proposal_write_serial = 0
-        self._timeouts_start_us = now.boot_us
-        self._swap_sent_us = LONG_AGO_US
         self._beacons = BeaconSender(node, now.boot_us)
         self._last_extension_at_us = now.boot_us
         self._last_tick_us = now.boot_us
@@ -153,6 +111,29 @@ class PrimaryRole:
         """The number of accepted requests, including reads, that have not been answered yet."""
         return self._unanswered_count
 
+    @property
+    def lacks_copies(self) -> bool:
+        """Whether requests are refused because of `min_copies` (R20)."""
+        return self.in_sync_changes.shortage_since_us is not None
+
+    @property
+    def peers(self) -> dict[Member, PeerProgress]:
+        """The backups' progress in this epoch."""
+        return self.tracker.peers
+
+    @peers.setter
+    def peers(self, peers: dict[Member, PeerProgress]) -> None:
+        self.tracker.peers = peers
+
+    @property
+    def pending(self) -> Member | None:
+        """The member that is joining the in-sync set, if any."""
+        return self.in_sync_changes.pending
+
+    @pending.setter
+    def pending(self, member: Member | None) -> None:
+        self.in_sync_changes.pending = member
+
     # -- requests
 
     def submit(self, waiter: Any, application: str, command: Any, now: ClockReading) -> Refusal | Any | None:
@@ -161,7 +142,7 @@ class PrimaryRole:
         Return None if the reply will follow in a `SendAnswers` effect. Any other result is a rejection that had no
         effect and can be sent immediately.
         """
-        if self.shortage_since_us is not None:
+        if self.lacks_copies:
             return Refusal("NOT_ACTIVE")
         if self._unanswered_count >= WAITERS_MAX:
             return BUSY
@@ -184,7 +165,7 @@ class PrimaryRole:
 
     def read_position(self, waiter: Any, now: ClockReading) -> Refusal | None:
         """Queue a read whose answer refers to the commit point (R7). Return like `submit`."""
-        if self.shortage_since_us is not None:
+        if self.lacks_copies:
             return Refusal("NOT_ACTIVE")
         if self._unanswered_count >= WAITERS_MAX:
             return BUSY
@@ -196,11 +177,8 @@ class PrimaryRole:
 
     def is_cut_off(self, now_us: int) -> bool:
         """Return whether a backup that commits wait for has been silent for long enough to have taken over."""
-        for member in self.required_members - {self.node.me}:
-            peer = self.peers.get(member) or PeerProgress()
-            if now_us - max(peer.beacon_us, self._timeouts_start_us) > self.node.timing.grace_us:
-                return True
-        return False
+        stamps = self.tracker.acknowledged_stamps(self.required_members)
+        return any(now_us - max(stamp, self.tracker.timeouts_start_us) > self.node.timing.grace_us for stamp in stamps)
 
     def _rotate_batch(self, now: ClockReading) -> BatchBuilder | None:
         """Seal the full batch, if any, and open another. Return None if too many batches are in flight."""
@@ -292,29 +270,9 @@ class PrimaryRole:
             required_members.add(self.pending)
         return required_members
 
-    def _acked_seqs(self) -> dict[Member, int]:
-        """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""
-        return {member: peer.durable_seq for member, peer in self.peers.items() if member not in self._replaced_members}
-
     def copies_of(self, seq: int) -> int:
         """Return the number of nodes known to store event `seq` durably."""
-        node, acked = self.node, self._acked_seqs()
-        assert node.register is not None
-        # An in-sync member has every committed event (I4), even before it has compared its log in this epoch.
-        for member in acked.keys() & node.register.in_sync:
-            acked[member] = max(acked[member], node.commit_seq)
-        return count_copies(node.me, seq, self._required_with_all_disks(), acked)
-
-    def _required_with_all_disks(self) -> set[Member]:
-        """Return the members that commits wait for, plus the same nodes under any other disk id seen in this epoch.
-
-        A member is a node with one particular disk, so a node whose disk was replaced can appear twice. The primary
-        cannot tell which disk is the current one. It therefore counts the node as holding a copy of an event only after
-        all of its disks have acknowledged the event.
-        """
-        required_members = self.required_members
-        nodes = {member.node for member in required_members}
-        return required_members | {member for member in self.peers if member.node in nodes}
+        return self.tracker.copies_of(seq, self.required_members)
 
     def _advance_commit_point(self, now: ClockReading) -> None:
         """Advance the commit point and release the replies that were waiting for it (R1).
@@ -324,7 +282,7 @@ class PrimaryRole:
         without the committed events (R10). Replies are released only here and in `_serve_reads`.
         """
         node = self.node
-        acked = self._acked_seqs()
+        acked = self.tracker.acked_seqs()
         commit_seq = commit_point(node.me, node.chain.durable.seq, self.required_members, acked)
         if commit_seq > node.commit_seq and node.register_is_durable:
             # Measure a slow commit now, while its batch is still in flight (R13).
@@ -339,7 +297,7 @@ class PrimaryRole:
                     node.out.append(SendAnswers(in_flight.batch, copy_count, in_flight.answers, in_flight.sealed_us))
             node.chain.evict_committed(commit_seq)
         # Clients resend their requests when a new primary opens, so it must be able to accept them by then.
-        if not self.opened and node.commit_seq >= self._first_batch_end_seq and self.shortage_since_us is None:
+        if not self.opened and node.commit_seq >= self._first_batch_end_seq and not self.lacks_copies:
             self.opened = True
         self.flush(now)
         self._seek_successor(now)
@@ -373,11 +331,7 @@ class PrimaryRole:
 
         Only these backups could take over, so no other server had become primary when that beacon was sent.
         """
-        return min(self._acknowledged_stamps(self.required_members), default=NUMBER_END)
-
-    def _acknowledged_stamps(self, members: set[Member]) -> list[int]:
-        backups = members - {self.node.me}
-        return [self.peers[member].beacon_us if member in self.peers else 0 for member in backups]
+        return min(self.tracker.acknowledged_stamps(self.required_members), default=NUMBER_END)
 
     def may_read(self, now_us: int) -> bool:
         """Return whether this primary is serving, and all required backups acknowledged a beacon within `lease`.
@@ -396,49 +350,10 @@ class PrimaryRole:
 
     # -- messages from backups (R2, R8)
 
-    def _progress_of(self, member: Member) -> PeerProgress | None:
-        """Return the progress record for `member`, creating it if needed, or None if its message must be ignored.
-
-        A member is a node with one particular disk. If an in-sync node shows up with a different disk id, its disk has
-        been replaced. Delayed messages from the old disk are ignored from then on, because the data that they
-        acknowledge no longer exists (R1).
-        """
-        node = self.node
-        assert node.register is not None
-        peer = self.peers.get(member)
-        if peer is None:
-            if len(self.peers) >= MEMBERS_HEARD_MAX:
-                node.count_ignored("too many members")
-                return None
-            self._trim_progress_records(member.node)
-            peer = self.peers[member] = PeerProgress()
-            self._replaced_members |= {
-                old_member
-                for old_member in node.register.in_sync
-                if old_member.node == member.node and old_member not in (member, node.me)
-            }
-        if member in self._replaced_members:
-            node.count_ignored("disk replaced")
-            self.has_excluded_backup = True  # unless the message was delayed, an operator has put the old disk back
-            return None
-        return peer
-
-    def _trim_progress_records(self, node: str) -> None:
-        """Limit the progress records kept for `node` by dropping its oldest one, if it has too many.
-
-        A node gets a new record whenever it reports a new disk id. Records that commits depend on are never dropped.
-        The limit applies to each node separately, so a faulty node cannot displace the records of the others.
-        """
-        unneeded_members = [
-            member for member in self.peers if member.node == node and member not in self.required_members
-        ]
-        if len(unneeded_members) >= DISKS_HEARD_MAX:
-            del self.peers[unneeded_members[0]]
-
     def on_ack(self, ack: Ack, now: ClockReading) -> None:
         """Count an acknowledgement if its hash matches the primary's log at that position (R2)."""
-        peer = self._progress_of(ack.member)
-        if peer is not None and self._record_ack(ack.member, peer, ack.durable_seq, ack.hash):
+        peer = self.tracker.progress_of(ack.member, self.required_members)
+        if peer is not None and self.tracker.record_ack(ack.member, peer, ack.durable_seq, ack.hash):
             self._on_progress(ack.member, now)
 
     def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
@@ -447,34 +362,19 @@ class PrimaryRole:
         if ack.sent_us > self._beacons.stamp:
             self.node.count_ignored("acknowledged a beacon of the future")
             return
-        peer = self._progress_of(ack.member)
+        peer = self.tracker.progress_of(ack.member, self.required_members)
         if peer is None:
             return
-        self._record_ack(ack.member, peer, ack.durable_seq, ack.hash)
-        peer.beacon_us = max(peer.beacon_us, ack.sent_us)
-        # Only a later beacon shows that a departed backup is running. Earlier acknowledgements may have been queued.
-        if ack.sent_us > self._departed_members.get(ack.member, NUMBER_END):
-            del self._departed_members[ack.member]
-        peer.applied_seq = max(peer.applied_seq, ack.applied_seq)
+        self.tracker.record_beacon_ack(ack, peer)
         self._consider_successor(ack)
         self._on_progress(ack.member, now)
 
     def _on_progress(self, member: Member, now: ClockReading) -> None:
         self.peers[member].heard_us = now.boot_us
-        if self.shortage_since_us is not None:
+        if self.lacks_copies:
             self._update_shortage(now)
-        self._start_join_if_ready(member, now.boot_us)
+        self.in_sync_changes.start_join_if_ready(member, self.opened, now.boot_us)
         self._advance_commit_point(now)
-
-    def _record_ack(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
-        if durable_seq <= peer.durable_seq:  # a repeated or reordered acknowledgement
-            return False
-        if self.node.chain.hash_at(durable_seq) != hash_:
-            self.node.count_ignored("acknowledged another chain")
-            return False
-        peer.durable_seq = durable_seq
-        self._highest_acked_seq[member] = max(durable_seq, self._highest_acked_seq.get(member, 0))
-        return True
 
     def on_fetch(self, fetch: Fetch) -> None:
         """Reply with the requested batches, or with an earlier position at which the logs may match (R8).
@@ -483,9 +383,9 @@ class PrimaryRole:
         was delayed or the backup's disk has lost data; the backup can tell which.
         """
         node = self.node
-        if self._progress_of(fetch.member) is None:
+        if self.tracker.progress_of(fetch.member, self.required_members) is None:
             return
-        acked_seq = self._highest_acked_seq.get(fetch.member, 0)
+        acked_seq = self.tracker.highest_acked_seq.get(fetch.member, 0)
         if fetch.after_seq < acked_seq:
             node.count_ignored("rolled back")
             node.send_to_peer(fetch.member.node, RolledBack(node.cluster_id, node.epoch, fetch.member, acked_seq))
@@ -545,123 +445,43 @@ class PrimaryRole:
 
         Commits keep waiting for that backup until the witness confirms its removal.
         """
-        self._mark_departed(member)
+        self.in_sync_changes.on_departed(member, self._beacons.stamp)
         self._request_in_sync_change(now_us)
 
     def on_peer_gone(self, peer: str) -> None:
         """Treat the exit of server `peer` like its notice of a shutdown (R12). The next `tick` asks the witness."""
         for member in self.required_members:
             if member.node == peer:
-                self._mark_departed(member)
-
-    def _mark_departed(self, member: Member) -> None:
-        self._departed_members[member] = self._beacons.stamp
-        self._swap_sent_us = LONG_AGO_US  # the next request is no repetition, so it need not wait
+                self.in_sync_changes.on_departed(member, self._beacons.stamp)
 
     # -- the in-sync set (R3, R4, R20)
 
-    def _start_join_if_ready(self, member: Member, now_us: int) -> None:
-        """Start adding the backup `member` to the in-sync set, if it is responsive and nearly caught up (R4).
-
-        From now on, commits also wait for this backup, so it cannot fall behind again. The witness is asked to add it
-        once it has every event written so far and the proposed set is stored on the local disk (R10).
-        """
-        node = self.node
-        assert node.register is not None
-        if self.pending is not None or member in node.register.in_sync:
-            return
-        if not self.opened and self.shortage_since_us is None:  # in a shortage, the first commit needs a new member
-            return
-        durable_seq = self.peers[member].durable_seq
-        batches_behind = sum(1 for in_flight in self.flights if in_flight.batch.last_seq > durable_seq)
-        # Commits wait for a joining backup, so one that is far behind would block every client.
-        if (
-            durable_seq < node.commit_seq
-            or batches_behind > JOIN_WINDOW_BATCHES
-            or self._is_ack_overdue(member, now_us)
-        ):
-            return
-        self.pending = member
-        self._join_target_seq = node.chain.head.seq
-        proposed_members = add_member(node.register.in_sync, member)
-        self._proposal_write_serial = node.persist_proposal(sorted_members(*proposed_members), now_us)
-
     def _request_in_sync_change(self, now_us: int) -> None:
-        """Ask the witness to remove slow backups from the in-sync set (R3), or add one that has caught up (R4).
-
-        A backup that has stopped or had its disk replaced is removed without waiting for the `shrink` timeout. The
-        request or its reply may be lost, so it is repeated until this node learns of a newer epoch.
-        """
-        node = self.node
-        assert node.register is not None
-        if now_us - self._swap_sent_us < 2 * node.timing.beacon_us:
-            return
-        in_sync, late_members = set(node.register.in_sync), self._find_late_members(now_us)
-        remaining_members = remove_members(in_sync, late_members, node.min_copies)
-        if remaining_members != in_sync or self.pending in late_members:
-            # If only the joining backup is late, the set stays the same, and the new epoch cancels the join (R4).
-            self._request_swap(remaining_members, now_us)
-        elif self.pending is not None and self._may_grow(self.pending):
-            # The new member may replace late ones that `min_copies` has kept so far.
-            self._request_swap(remove_members(add_member(in_sync, self.pending), late_members, node.min_copies), now_us)
-        elif late_members and self.has_excluded_backup:
-            self._request_swap(in_sync, now_us)
+        """Ask the witness to remove late backups from the in-sync set (R3), or add one that has caught up (R4)."""
+        members = self.in_sync_changes.take_due_swap(self.required_members, now_us)
+        if members is not None:
+            self.node.request_register_swap(self.node.me, sorted_members(*members, self.node.me))
 
     def _update_shortage(self, now: ClockReading) -> None:
         """Start or stop refusing requests, depending on whether `min_copies` in-sync members respond (R20)."""
-        node, now_us = self.node, now.boot_us
-        if node.min_copies == 1:
+        if self.node.min_copies == 1:
             return
-        assert node.register is not None
-        backups = set(node.register.in_sync) - self._find_late_members(now_us) - {node.me}
-        if self.shortage_since_us is None:
-            if 1 + len(backups) < node.min_copies:
-                self.shortage_since_us = now_us
-                # This small extension cannot commit, so a backup that takes over counts the outage from here (R13).
-                self._pending_extension_us += node.timing.beacon_us
-                self._log_pending_extension(now)
-            return
-        # A new epoch or a pause restarts the timeouts of dead backups too, so only an acknowledgement ends a shortage.
-        heard = {member for member, peer in self.peers.items() if now_us - peer.heard_us <= node.timing.shrink_us}
-        if 1 + len(backups & heard) >= node.min_copies:
-            self._schedule_deadline_extension(self._stall_duration_us(now_us), now)
-            self.shortage_since_us = None
+        changes = self.in_sync_changes
+        lacks_copies = changes.lacks_copies(self.required_members, now.boot_us)
+        if lacks_copies and changes.shortage_since_us is None:
+            changes.shortage_since_us = now.boot_us
+            # This small extension cannot commit, so a backup that takes over counts the outage from here (R13).
+            self._pending_extension_us += self.node.timing.beacon_us
+            self._log_pending_extension(now)
+        elif not lacks_copies and changes.shortage_since_us is not None:
+            self._schedule_deadline_extension(self._stall_duration_us(now.boot_us), now)
+            changes.shortage_since_us = None
             self._log_pending_extension(now)
 
     def _log_pending_extension(self, now: ClockReading) -> None:
         """Log the extension without waiting for a request, because a successor would not know of it."""
         if self._pending_extension_us and (self.open_batch is None or not self.open_batch.entries):
             self._start_batch(now)
-
-    def _find_late_members(self, now_us: int) -> set[Member]:
-        departed_members = self._replaced_members | self._departed_members.keys()
-        backups = self.required_members - {self.node.me}
-        return {member for member in backups if member in departed_members or self._is_ack_overdue(member, now_us)}
-
-    def _may_grow(self, member: Member) -> bool:
-        return self._is_caught_up(member) and self.node.is_durable(self._proposal_write_serial)
-
-    def _request_swap(self, in_sync: set[Member], now_us: int) -> None:
-        self._swap_sent_us = now_us
-        self.node.request_register_swap(self.node.me, sorted_members(*in_sync, self.node.me))
-
-    def _is_ack_overdue(self, member: Member, now_us: int) -> bool:
-        """Return whether a heartbeat or a batch has gone unacknowledged for longer than the `shrink` timeout (R3)."""
-        peer = self.peers.get(member) or PeerProgress()
-        waiting_since_us = peer.beacon_us
-        for in_flight in self.flights:
-            if in_flight.batch.last_seq > peer.durable_seq:
-                waiting_since_us = min(waiting_since_us, in_flight.sealed_us)
-                break
-        # The backup is not blamed for the time before this epoch, or before a pause or stall of this process ended.
-        return now_us - max(waiting_since_us, self._timeouts_start_us) > self.node.timing.shrink_us
-
-    def _is_caught_up(self, member: Member) -> bool:
-        peer = self.peers[member]
-        # The events must be applied too, or a takeover would have to wait for a long replay. A backup applies only
-        # committed events, and in a shortage the others cannot commit before it has joined.
-        applied_target_seq = self._join_target_seq if self.shortage_since_us is None else self.node.commit_seq
-        return peer.durable_seq >= self._join_target_seq and peer.applied_seq >= applied_target_seq
 
     def on_register(self, register: Register, now: ClockReading) -> None:
         """Start the next epoch after the witness accepted this primary's membership change (R6b).
@@ -683,18 +503,9 @@ class PrimaryRole:
     def _start_epoch(self, now: ClockReading, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
         node = self.node
         assert node.register is not None and self.open_batch is None
-        # Acknowledgements count only in the epoch in which they were given (R1, R7).
-        self.peers = {}
-        self._replaced_members = set()
-        self.has_excluded_backup = False
-        # A backup may have stopped while the swap for this epoch was under way, and must still be removed (R12).
-        for member in self._departed_members.keys() - set(node.register.in_sync):
-            del self._departed_members[member]
-        if self._departed_members:
-            self._swap_sent_us = LONG_AGO_US
+        self.tracker.start_epoch(now.boot_us)
+        self.in_sync_changes.start_epoch()
         self.heir = self._handover_stamp = None
-        self.pending = None
-        self._timeouts_start_us = now.boot_us
         self._schedule_deadline_extension(max(outage_us, self._stall_duration_us(now.boot_us)), now)
         in_sync = tuple(member.node for member in node.register.in_sync)
         batch = self._open_empty_batch(now)
@@ -732,8 +543,8 @@ class PrimaryRole:
         interruption within the `stall` timeout counts as 0.
         """
         stalled_since_us = min(self._last_tick_us, self.flights[0].sealed_us if self.flights else now_us)
-        if self.shortage_since_us is not None:
-            stalled_since_us = min(stalled_since_us, self.shortage_since_us)
+        if (shortage_since_us := self.in_sync_changes.shortage_since_us) is not None:
+            stalled_since_us = min(stalled_since_us, shortage_since_us)
         stalled_us = now_us - max(stalled_since_us, self._last_extension_at_us)
         return stalled_us if stalled_us > self.node.timing.stall_us else 0
 
@@ -751,7 +562,7 @@ class PrimaryRole:
         could no longer take over (R3).
         """
         if self.node.is_disk_stalled(now.boot_us):
-            self._timeouts_start_us = now.boot_us
+            self.tracker.timeouts_start_us = now.boot_us
         else:
             self._beacons.send(now.boot_us, self._log_time_us(now))
 
@@ -765,10 +576,10 @@ class PrimaryRole:
 
         A takeover needs silence at both the backup and the witness, so either message postpones it equally (R9).
         """
-        acknowledged_stamps = self._acknowledged_stamps(self.required_members | self.peers.keys())
+        acknowledged_stamps = self.tracker.acknowledged_stamps(self.required_members | self.peers.keys())
         if self.is_idle and self._beacons.may_skip(now.boot_us, acknowledged_stamps):
             self._beacons.schedule_next(now)
-            self._timeouts_start_us = now.boot_us  # the backups have nothing to acknowledge (R3)
+            self.tracker.timeouts_start_us = now.boot_us  # the backups have nothing to acknowledge (R3)
 
     def _is_expiry_due(self, now: ClockReading) -> bool:
         deadline = self._application_runner.next_deadline(now.boot_us)
@@ -781,7 +592,7 @@ class PrimaryRole:
         timer events at the start of its next batch anyway, and a separate batch would only delay requests.
         """
         is_idle = self.opened and self.open_batch is None and not self.flights
-        return is_idle and not self.leaves and self.shortage_since_us is None and not self._stall_duration_us(now_us)
+        return is_idle and not self.leaves and not self.lacks_copies and not self._stall_duration_us(now_us)
 
     def tick(self, now: ClockReading) -> None:
         """Run timed work: expiries, beacons and changes of the in-sync set."""
@@ -808,7 +619,7 @@ class PrimaryRole:
         """
         if now.boot_us - self._last_tick_us > self.node.timing.stall_us:
             self._schedule_deadline_extension(self._stall_duration_us(now.boot_us), now)
-            self._timeouts_start_us = now.boot_us
+            self.tracker.timeouts_start_us = now.boot_us
         self._last_tick_us = now.boot_us
 
     def next_tick_us(self, now_us: int) -> int:

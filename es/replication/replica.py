@@ -126,7 +126,7 @@ class Replica:
     def lacks_copies(self) -> bool:
         """Whether this is a primary that refuses requests because of `min_copies` (R20)."""
         primary_role = self.leading  # read once, because the status thread calls this too
-        return primary_role is not None and primary_role.shortage_since_us is not None
+        return primary_role is not None and primary_role.lacks_copies
 
     @property
     def last_promotion_attempt(self) -> PromotionAttempt:
@@ -177,7 +177,7 @@ class Replica:
         While `lacks_copies`, return how long requests have been refused. This method may be called from any thread.
         """
         primary_role = self.leading
-        if primary_role is not None and (since_us := primary_role.shortage_since_us) is not None:
+        if primary_role is not None and (since_us := primary_role.in_sync_changes.shortage_since_us) is not None:
             return max(0, now.boot_us - since_us)
         try:
             return 0 if primary_role is None else max(0, now.boot_us - primary_role.flights[0].sealed_us)
@@ -403,7 +403,7 @@ class Replica:
                 self.node.count_ignored("outdated")
                 self._on_epoch_hint(message.epoch, now)
                 if self.leading is not None and message.epoch == self.node.epoch:
-                    self.leading.has_excluded_backup = True
+                    self.leading.tracker.has_excluded_backup = True
             case Leaving():
                 self._on_leaving(message, sender, now)
             case Granted():

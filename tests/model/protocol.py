@@ -7,7 +7,7 @@ only delay such actions, so they do not appear either.
 rule    actions                        code in es/replication/
 R1      append, commit, answer_write   primary.py: _seal_batch, _advance_commit_point
 R2      acknowledge                    backup.py: _acknowledge
-R3, R4  shrink, start_join, grow       primary.py: _start_join_if_ready, _request_in_sync_change
+R3, R4  shrink, start_join, grow       in_sync_set.py: start_join_if_ready, take_due_swap
 R5      promise, claim, grant          replica.py: _promise_next_epoch, _send_primary_claim; witness.py
 R6      adopt, step_down               replica.py: _on_register, _step_down
 R7      receive_read, send_beacon,     primary.py: _serve_reads; read_queue.py, beacons.py

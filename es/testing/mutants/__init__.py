@@ -14,10 +14,11 @@ from contextlib import contextmanager
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from es.replication import primary
+from es.replication import in_sync_set, primary, progress
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import Halt, RoleChanged, SendAnswers
+from es.replication.in_sync_set import InSyncChanges
 from es.replication.messages import (
     NUMBER_END,
     CompareAndSwap,
@@ -28,7 +29,8 @@ from es.replication.messages import (
     Register,
     sorted_members,
 )
-from es.replication.primary import PeerProgress, PendingRead, PrimaryRole
+from es.replication.primary import PendingRead, PrimaryRole
+from es.replication.progress import PeerProgress, ProgressTracker
 from es.replication.replica import Replica
 from es.replication.role_transitions import Role
 from es.replication.witness import Witness, WitnessEffect
@@ -223,10 +225,7 @@ def _read_before_opening(self: PrimaryRole, waiter: Any, application: str, comma
 
 
 def _drop_backup_without_witness(self: PrimaryRole, now_us: int) -> None:
-    late_members = [
-        member for member in self.required_members if member != self.node.me and self._is_ack_overdue(member, now_us)
-    ]
-    if not late_members:
+    if not any(self.tracker.is_ack_overdue(member, now_us) for member in self.required_members - {self.node.me}):
         _request_in_sync_change(self, now_us)
         return
     self.on_register(
@@ -234,22 +233,14 @@ def _drop_backup_without_witness(self: PrimaryRole, now_us: int) -> None:
     )
 
 
-def _required_without_other_disks(self: PrimaryRole) -> set[Member]:
-    return self.required_members
-
-
-def _keep_replaced_peer(self: PrimaryRole, member: Member) -> PeerProgress:
+def _keep_replaced_peer(self: ProgressTracker, member: Member, _required: set[Member]) -> PeerProgress:
     return self.peers.setdefault(member, PeerProgress())
 
 
-def _start_join_at_once(self: PrimaryRole, member: Member, now_us: int) -> None:  # noqa: ARG001 - patched signature
-    assert self.node.register is not None
-    if self.pending is None and self.opened and member not in self.node.register.in_sync:
+def _start_join_at_once(self: InSyncChanges, member: Member, has_opened: bool, _now_us: int) -> None:
+    assert self._node.register is not None
+    if self.pending is None and has_opened and member not in self._node.register.in_sync:
         self.pending = member
-
-
-def _always_caught_up(self: PrimaryRole, member: Member) -> bool:  # noqa: ARG001 - patched signature
-    return True
 
 
 def _required_without_pending(self: PrimaryRole) -> set[Member]:
@@ -265,7 +256,7 @@ def _request_change_with_pending(self: PrimaryRole, now_us: int) -> None:
 
 
 def _drop_late_pending(self: PrimaryRole, now_us: int) -> None:
-    if self.pending is not None and self._is_ack_overdue(self.pending, now_us):
+    if self.pending is not None and self.tracker.is_ack_overdue(self.pending, now_us):
         self.pending = None
     _request_in_sync_change(self, now_us)
 
@@ -309,7 +300,10 @@ MUTANTS: dict[str, Mutant] = {
     "joining early": Mutant(
         "R4",
         "a backup joins the in-sync set before it has caught up",
-        ((PrimaryRole, "_start_join_if_ready", _start_join_at_once), (PrimaryRole, "_is_caught_up", _always_caught_up)),
+        (
+            (InSyncChanges, "start_join_if_ready", _start_join_at_once),
+            (InSyncChanges, "_is_caught_up", lambda *_: True),
+        ),
     ),
     "pending not required": Mutant(
         "R4",
@@ -360,7 +354,7 @@ MUTANTS: dict[str, Mutant] = {
     "copies assumed": Mutant(
         "R1",
         "a reply reports a copy that was never acknowledged",
-        ((primary, "count_copies", _always_report_two_copies),),
+        ((progress, "count_copies", _always_report_two_copies),),
     ),
     "early duplicate answer": Mutant(
         "R1",
@@ -374,8 +368,8 @@ MUTANTS: dict[str, Mutant] = {
         "R1",
         "an acknowledgement from a replaced disk counts as a copy",
         (
-            (PrimaryRole, "_progress_of", _keep_replaced_peer),
-            (PrimaryRole, "_required_with_all_disks", _required_without_other_disks),
+            (ProgressTracker, "progress_of", _keep_replaced_peer),
+            (ProgressTracker, "_with_all_disks", lambda _self, required: required),
         ),
     ),
     "hint believed": Mutant(
@@ -411,7 +405,7 @@ MUTANTS: dict[str, Mutant] = {
     "shrink below min_copies": Mutant(
         "R20",
         "a primary removes a backup although too few would remain",
-        ((primary, "remove_members", lambda in_sync, removed, _min_copies: in_sync - removed),),
+        ((in_sync_set, "remove_members", lambda in_sync, removed, _min_copies: set(in_sync) - removed),),
     ),
     "no start barrier": Mutant(
         "R5",

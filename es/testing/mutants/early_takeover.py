@@ -32,7 +32,8 @@ def _report_commit_point_at_once(self: PrimaryRole, waiter: Any, now: ClockReadi
 
 
 def _read_without_departed(self: PrimaryRole, _now_us: int) -> int:
-    return min(self._acknowledged_stamps(self.required_members - self._departed_members.keys()), default=NUMBER_END)
+    running_members = self.required_members - self.tracker.departed.keys()
+    return min(self.tracker.acknowledged_stamps(running_members), default=NUMBER_END)
 
 
 def _keep_signal_after_beacon(self: BackupRole, beacon: Beacon, now_us: int) -> None:

@@ -12,13 +12,14 @@ from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.fold import Fold
 from es.replication.messages import Ack, Beacon, Fetch, Member, Mismatch
-from es.replication.primary import PeerProgress, PrimaryRole
+from es.replication.primary import PrimaryRole
+from es.replication.progress import PeerProgress, ProgressTracker
 from es.replication.replica import Replica
 from es.testing.mutants import Mutant
 
 _on_beacon = BackupRole.on_beacon
 _on_mismatch = BackupRole.on_mismatch
-_record_ack = PrimaryRole._record_ack
+_record_ack = ProgressTracker.record_ack
 _append_batches = BackupRole._append_batches
 _on_fetch = PrimaryRole.on_fetch
 
@@ -47,9 +48,9 @@ def _match_by_seq_only(self: BackupRole, beacon: Beacon, now_us: int) -> None:
 
 
 def _count_ack_by_seq_only(
-    self: PrimaryRole, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes
+    self: ProgressTracker, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes
 ) -> bool:
-    return _record_ack(self, member, peer, durable_seq, self.node.chain.hash_at(durable_seq) or hash_)
+    return _record_ack(self, member, peer, durable_seq, self._node.chain.hash_at(durable_seq) or hash_)
 
 
 def _take_late_mismatch(self: BackupRole, answer: Mismatch, now_us: int) -> None:
@@ -80,7 +81,7 @@ def _position_ignoring_durability(self: BackupRole) -> tuple[int, bytes]:
 
 
 def _repair_silently(self: PrimaryRole, fetch: Fetch) -> None:
-    self._highest_acked_seq.pop(fetch.member, None)
+    self.tracker.highest_acked_seq.pop(fetch.member, None)
     _on_fetch(self, fetch)
 
 
@@ -107,7 +108,7 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
     "hash not checked": Mutant(
         "R2",
         "chains are compared by sequence number alone",
-        ((BackupRole, "on_beacon", _match_by_seq_only), (PrimaryRole, "_record_ack", _count_ack_by_seq_only)),
+        ((BackupRole, "on_beacon", _match_by_seq_only), (ProgressTracker, "record_ack", _count_ack_by_seq_only)),
     ),
     "forgetful disk mended": Mutant(
         "R2",
@@ -119,7 +120,7 @@ CHAIN_MUTANTS: dict[str, Mutant] = {
         "acknowledgements are matched by sequence number alone, regardless of their epoch",
         (
             (Replica, "_primary_role_for", _count_acks_of_any_epoch),
-            (PrimaryRole, "_record_ack", _count_ack_by_seq_only),
+            (ProgressTracker, "record_ack", _count_ack_by_seq_only),
         ),
     ),
     "late repair answer": Mutant(

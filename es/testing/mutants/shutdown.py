@@ -37,13 +37,13 @@ def _accept_leaving_of_any_epoch(self: Witness, message: Message, now_us: int) -
 def _successor_from_old_acks(self: PrimaryRole, now: ClockReading) -> None:  # noqa: ARG001 - patched signature
     head_seq = self.node.chain.head.seq
     if self.leaves and self._is_drained:
-        holders = [member.node for member, seq in self._highest_acked_seq.items() if seq >= head_seq]
+        holders = [member.node for member, seq in self.tracker.highest_acked_seq.items() if seq >= head_seq]
         self.heir = holders[0] if holders else None
 
 
 def _required_without_departed(self: PrimaryRole) -> set[Member]:
     required_members: set[Member] = _required_members(self)
-    return required_members - self._departed_members.keys()
+    return required_members - self.tracker.departed.keys()
 
 
 LEAVING_MUTANTS: dict[str, Mutant] = {

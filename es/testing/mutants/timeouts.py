@@ -61,7 +61,7 @@ def _count_ack_for_last_beacon(self: PrimaryRole, ack: BeaconAck, now: ClockRead
 
 def _read_without_pending(self: PrimaryRole, now_us: int) -> int:  # noqa: ARG001 - patched signature
     assert self.node.register is not None
-    return min(self._acknowledged_stamps(set(self.node.register.in_sync)), default=NUMBER_END)
+    return min(self.tracker.acknowledged_stamps(set(self.node.register.in_sync)), default=NUMBER_END)
 
 
 def _emit_beacon_while_stalled(self: PrimaryRole, now: ClockReading) -> None:

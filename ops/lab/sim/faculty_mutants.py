@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from es.codec import Batch
-from es.replication import primary
+from es.replication import progress
 from es.replication.clock_reading import ClockReading
 from es.replication.messages import Member
 from es.testing.mutants import Mutant
@@ -124,6 +124,6 @@ FACULTY_MUTANTS: dict[str, Mutant] = {
     "replaced disk counted": Mutant(
         "R1",
         "a receipt counts the copy of a disk that was replaced",
-        ((primary, "count_copies", _count_out_of_sync_copies),),
+        ((progress, "count_copies", _count_out_of_sync_copies),),
     ),
 }
