@@ -28,6 +28,6 @@ the shell, to carry out: write to disk, send a message, answer a client. The she
 Steps 2 and 3 may come in either order. `execute` must carry out effects in order, as `es.replication.effects`
 specifies. The real shell, `nodes.replication.server`, also calls `on_peer_gone` and `leave` to shorten failovers.
 
-Start with `es.replication.replica`. The rules (R1-R20) and invariants (I1-I10) cited here are in
+Start with `es.replication.replica`. The rules (R1-R21) and invariants (I1-I10) cited here are in
 docs/internals/replication.md. tests/model/protocol.py is a short executable model of R1 to R8 and R20.
 """

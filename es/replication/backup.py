@@ -1,6 +1,6 @@
 """The backup role: store the primary's batches, acknowledge them once durable, and repair the local log.
 
-It also measures how long the primary has been silent, which triggers failover (R2, R5, R8).
+It also measures how long the primary has been silent or stuck, which triggers failover (R2, R5, R8, R21).
 """
 
 from __future__ import annotations
@@ -45,6 +45,9 @@ class BackupRole:
         self.level_us = now_us
         self._primary_commit_seq = 0
         self._beacon_sent_us = 0
+        self._blocked_commit_seq: int | None = None
+        """The commit point in the last beacon, if a batch was waiting then."""
+        self._blocked_since_us = now_us
         self._out_of_order_batches: dict[int, Batch] = {}
         self._fetch_sent_us: int | None = None
         self._fetch_position = EMPTY
@@ -142,6 +145,7 @@ class BackupRole:
             node.count_ignored("beacon overtaken")
             return
         self._beacon_sent_us = beacon.sent_us
+        self._track_blocked_commit(beacon, now_us)
         self.heard_us = now_us
         self.disconnected_us = None
         self.is_idle = node.is_idle_at(beacon)
@@ -168,6 +172,14 @@ class BackupRole:
         register = beacon.register
         ack = BeaconAck(node.cluster_id, register.epoch, node.me, beacon.sent_us, seq, hash_, node.fold.seq)
         node.send_to_peer(register.primary.node, ack)
+
+    def _track_blocked_commit(self, beacon: Beacon, now_us: int) -> None:
+        """Record since when the beacons have shown a waiting batch and the same commit point (R21)."""
+        # After a slow command or a pause, the primary may not have read the acknowledgements yet.
+        was_silent = now_us - self.heard_us >= self.node.timing.grace_us
+        if was_silent or beacon.commit_seq != self._blocked_commit_seq:
+            self._blocked_since_us = now_us
+        self._blocked_commit_seq = beacon.commit_seq if beacon.head_seq > beacon.commit_seq else None
 
     def _advance_log_time(self, beacon: Beacon) -> None:
         """Advance the log's clock to the timestamp in the primary's heartbeat.
@@ -340,8 +352,19 @@ class BackupRole:
         node.save_commit_if_idle(now_us)
 
     def suspects_primary(self, now_us: int) -> bool:
-        """Return whether this backup has a reason to take over: the primary is gone, or silent for `grace` (R5)."""
-        return self.primary_gone_us is not None or self.primary_silence_us(now_us) >= self.node.timing.grace_us
+        """Return whether the primary is gone, silent for `grace` or stuck, so that this backup may take over (R5)."""
+        is_silent = self.primary_silence_us(now_us) >= self.node.timing.grace_us
+        return is_silent or self.primary_gone_us is not None or self.is_primary_stuck
+
+    @property
+    def is_primary_stuck(self) -> bool:
+        """Whether the primary sends beacons but does not commit, and this backup may replace it (R21)."""
+        # This backup has just acknowledged a beacon, which would renew a lease (R7).
+        return self._is_commit_blocked() and not self._may_primary_hold_lease()
+
+    def _is_commit_blocked(self) -> bool:
+        is_overdue = self.heard_us - self._blocked_since_us >= 2 * self.node.timing.grace_us
+        return is_overdue and self._blocked_commit_seq is not None and self._has_matched_commits()
 
     @property
     def primary_gone_us(self) -> int | None:
@@ -356,6 +379,8 @@ class BackupRole:
     @property
     def primary_failed_us(self) -> int:
         """The best estimate of when a suspected primary stopped working, for measuring the failover."""
+        if self.is_primary_stuck:
+            return self._blocked_since_us
         closed_us = self.disconnected_us
         # If beacons were already missing when the connection closed, the process hung before it ended.
         if closed_us is None or closed_us - self.heard_us > 3 * self.node.timing.beacon_us:

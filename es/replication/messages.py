@@ -222,7 +222,10 @@ class Heartbeat(NamedTuple):
 
 
 class Prevote(NamedTuple):
-    """Backup → witness: a request for permission to attempt a takeover as primary of `epoch` + 1."""
+    """Backup → witness: a request for permission to attempt a takeover as primary of `epoch` + 1.
+
+    The primary itself sends it to show that it is busy, not stuck (R21). An older witness would reject a new message.
+    """
 
     cluster_id: str
     epoch: int
@@ -230,7 +233,7 @@ class Prevote(NamedTuple):
 
 
 class Granted(NamedTuple):
-    """Witness → backup: the takeover may proceed, as the witness has not heard from the primary of `epoch` either."""
+    """Witness → backup: the takeover may proceed, as the witness too finds the primary of `epoch` silent or stuck."""
 
     cluster_id: str
     epoch: int

@@ -71,6 +71,7 @@ class ProgressTracker:
         self._replaced: set[Member] = set()
         self.has_excluded_backup = False
         self.timeouts_start_us = now_us
+        self._refill_position = 0
         # A backup may have stopped while the swap for this epoch was under way, and must still be removed (R12).
         for member in self.departed.keys() - set(self._node.register.in_sync):
             del self.departed[member]
@@ -132,6 +133,15 @@ class ProgressTracker:
         # Only a later beacon shows that a departed backup is running. Earlier acknowledgements may have been queued.
         if ack.sent_us > self.departed.get(ack.member, NUMBER_END):
             del self.departed[ack.member]
+
+    def take_refill_progress(self) -> bool:
+        """Return whether a backup that is out of sync has stored or applied more events since the last call."""
+        assert self._node.register is not None
+        previous_position, self._refill_position = self._refill_position, 0
+        for member, peer in self.peers.items():
+            if member not in self._node.register.in_sync:
+                self._refill_position += peer.durable_seq + peer.applied_seq
+        return self._refill_position > previous_position
 
     # -- queries
 

@@ -503,6 +503,8 @@ class Replica:
             self._send_heartbeat_if_due(now)
             # The next beacon normally comes first. An idle primary sends only every second one.
             self._next_tick_us = now.boot_us + (3 if backup_role.is_idle else 2) * node.timing.beacon_us
+            if backup_role.is_primary_stuck:  # its beacons postpone every tick
+                self._try_promotion(now)
 
     def _trusts_unconfirmed_epoch(self, sender: str, now: ClockReading) -> bool:
         """Return whether to trust, without asking the witness, that `sender` is primary of a newer epoch (R15).
@@ -599,6 +601,14 @@ class Replica:
             self.leading.skip_beacon_if_idle(now)
         self._heartbeats.on_sent(now.boot_us)
         self._send_heartbeat(now)
+        self._report_if_busy(now)
+
+    def _report_if_busy(self, now: ClockReading) -> None:
+        """Keep the witness from finding this primary stuck while it replays its log or fills a new disk (R21)."""
+        primary_role = self.leading
+        is_refilling = primary_role and primary_role.lacks_copies and primary_role.tracker.take_refill_progress()
+        if (self._is_preparing_to_lead or is_refilling) and self.may_send_heartbeats(now):
+            self.node.send_to_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
@@ -680,7 +690,7 @@ class Replica:
             self.following = self._backup_factory(node, now.boot_us)
 
     def _try_promotion(self, now: ClockReading) -> None:
-        """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
+        """Try to become primary if this node is in sync and no primary appears to be working (R5, R6, R21)."""
         node, now_us, backup_role = self.node, now.boot_us, self.following
         register = node.register
         if backup_role is None or register is None or node.me not in register.in_sync:

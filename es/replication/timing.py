@@ -37,6 +37,9 @@ ORDERS = (
 IDLE_AFTER_US = 2_000_000
 """A cluster is idle once its last batch is this old and has committed."""
 
+COMPUTING_US_MAX = 5_000_000
+"""A primary's heartbeats stop after this time in a slow command, so that an endless loop causes a failover (R9)."""
+
 
 @dataclass(slots=True, frozen=True)
 class Timing:

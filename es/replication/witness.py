@@ -38,6 +38,7 @@ from es.replication.rebuild import members_to_consult as members_to_consult
 from es.replication.rebuild import newest_known_register as newest_known_register
 from es.replication.rebuild import read_known_registers as read_known_registers
 from es.replication.rebuild import rebuild_register as rebuild_register
+from es.replication.stuck_primary import StuckPrimaryDetector
 from es.replication.timing import Timing
 
 WitnessWhy: TypeAlias = Literal[
@@ -106,6 +107,7 @@ class Witness:
         self.started_us = now_us
         self.heard_us: dict[Member, int] = {}
         self._disconnected_nodes: set[str] = set()
+        self.stuck_primary = StuckPrimaryDetector(timing, names)
         self.ignored: Counter[str] = Counter()
         self.changes = 0
         self._saved_us = LONG_AGO_US
@@ -126,6 +128,7 @@ class Witness:
         if message.epoch > register.epoch:
             return [_halt_for_rollback(register, message)]
         self._record_contact(message.member, now_us)
+        self.stuck_primary.on_message(message, register, now_us)
         effects: list[WitnessEffect] = []
         if isinstance(message, Prevote):
             effects += self._on_prevote(message, register, now_us)
@@ -207,14 +210,14 @@ class Witness:
             self.heard_us[member] = now_us
 
     def _on_prevote(self, prevote: Prevote, register: Register, now_us: int) -> list[WitnessEffect]:
-        """Permit a takeover if the sender is an in-sync backup and the primary is silent or disconnected (R5)."""
+        """Permit a takeover if the sender is an in-sync backup and the primary is silent, gone or stuck (R5, R21)."""
         if prevote.epoch != register.epoch:
             return self._ignore("prevote for another epoch")
         if prevote.member not in register.in_sync:
             return self._ignore("prevote of a node not in sync")
         if prevote.member == register.primary:
             return self._ignore("prevote of the primary")
-        if self._is_alive(register.primary, now_us):
+        if self._is_alive(register.primary, now_us) and not self.stuck_primary.permits_takeover(prevote.member):
             return self._ignore("prevote while the primary lives")
         grant = Granted(register.cluster_id, register.epoch, prevote.member)
         return [*self._test_disk(register, now_us), SendReply(prevote.member.node, grant)]
@@ -240,8 +243,8 @@ class Witness:
         """Replace the membership record (`Register`) and increment its epoch, if the request is valid.
 
         The sender must be in sync and must name itself as primary. A backup may take over only if the primary is
-        silent or disconnected (R5). A request older than the failover timeout is rejected, because its sender may have
-        lost its disk in the meantime (R16).
+        silent, disconnected (R5) or stuck (R21). A request older than the failover timeout is rejected, because its
+        sender may have lost its disk in the meantime (R16).
         """
         if swap.epoch != register.epoch:
             return self._ignore("swap of another epoch")
@@ -256,9 +259,13 @@ class Witness:
         if any(member.node not in self.names for member in (swap.primary, *added_members)):
             return self._ignore("swap that counts in a stranger")
         if not 0 <= now_us - swap.said_us < self.timing.grace_us:
+            if swap.member == register.primary:
+                self.stuck_primary.on_missed_reply(now_us)
             return self._ignore("swap that waited")
         if swap.member != register.primary and self._is_alive(register.primary, now_us):
-            return self._ignore("swap while the primary lives")
+            if not self.stuck_primary.permits_takeover(swap.member):
+                return self._ignore("swap while the primary lives")
+            self.stuck_primary.on_takeover()
         self.register = Register(
             register.cluster_id,
             register.epoch + 1,

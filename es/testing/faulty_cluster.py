@@ -6,7 +6,8 @@ replaced. A server can be made reachable by readers only.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from itertools import permutations
 from typing import Any, Final, NamedTuple
 
 from es.codec import Plain
@@ -552,22 +553,33 @@ class FaultyCluster(SimulatedCluster):
 
         Paused processes and hanging disks recover when their time is up.
         """
-        self.faults, self.is_healed = CALM, True
         self.cuts.clear()
-        self._nodes_kept_down.clear()
-        self._read_only_until_us.clear()
-        self._witness_crash_downtime_us = None
-        self._witness_disk_fails_until_us = 0
         has_history = any(node.log.record(REGISTER) for node in self.nodes.values())
         if self.is_witness_empty and has_history and not self.is_replacing_witness:
             # An empty witness would wait for ever, so it gets its previous disk back.
             self.witness, self._pending_register_write, self.is_witness_empty = None, None, False
+        self._heal_processes(self.nodes)
+        self.add_trace_line("healed")
+
+    def heal_core(self, servers: Collection[str]) -> None:
+        """Like `heal`, but only for the witness, `servers` and their links. Other servers that are down stay down."""
+        for link in permutations([*servers, WITNESS], 2):
+            del self.cuts[link]
+        self._nodes_kept_down.update(name for name, node in self.nodes.items() if node.replica is None)
+        self._heal_processes(servers)
+        self.add_trace_line(f"healed only w, {', '.join(servers)}")
+
+    def _heal_processes(self, servers: Collection[str]) -> None:
+        self.faults, self.is_healed = CALM, True
+        self._nodes_kept_down.difference_update(servers)
+        self._read_only_until_us.clear()
+        self._witness_crash_downtime_us = None
+        self._witness_disk_fails_until_us = 0
         self.restart_witness()
-        for name in self.nodes:
+        for name in servers:
             self.mend_disk(name)
             self.restart(name)
             self.rebuild(name)
-        self.add_trace_line("healed")
 
     @property
     def remaining_hang_us(self) -> int:

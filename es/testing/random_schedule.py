@@ -1,4 +1,4 @@
-"""Run one seeded schedule: apply load under faults, heal the cluster, disturb it while idle, check all invariants."""
+"""Run one seeded schedule: apply load under faults, heal a core and then the rest, and disturb the idle cluster."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from es.machine import Machine
 from es.replication.effects import WITNESS
 from es.replication.timing import IDLE_AFTER_US, Timing
 from es.testing.cluster import PEER, Workload
+from es.testing.core_progress import check_core_progress
 from es.testing.fault_coverage import CoverageCluster, FaultCoverage
 from es.testing.fault_injector import CALMING_US, GONE, FaultInjector
 from es.testing.fault_profile import FaultProfile
@@ -76,6 +77,7 @@ def run(
     )
     injector.stopped = True
     commands = load.commands
+    check_core_progress(cluster, random.Random(f"core {seed}"))
     _heal(cluster)
     load.stop()
     cluster.run_until(lambda: load.idle() and cluster.is_settled(), FINISHING_US, "an idle cluster with equal logs")

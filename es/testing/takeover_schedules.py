@@ -1,4 +1,4 @@
-"""Internal: hand-written schedules with false signals that the primary is gone (R5, R7), by the mutant they detect."""
+"""Internal: hand-written schedules in which the primary seems gone or stuck (R5, R7, R21), by the mutant detected."""
 
 from __future__ import annotations
 
@@ -107,5 +107,31 @@ TAKEOVER_SCHEDULES: dict[str, str] = {
 > gone a b
 > run 300
 > await a 0
+""",
+    # Server b takes over in vain after 6.5 s. It must still be the primary when the links return.
+    "wait not doubled": """
+> servers a b c
+> min_copies 3
+> run 1000
+> hold Prevote c -> w
+> cut a b
+> cut b c
+> run 15000
+> mend
+> await b 1000
+""",
+    # The beacons and their acknowledgements pass, but a batch does not.
+    "stuck primary replaced during a lease": """
+> downgrade a
+> run 1000
+> cut a w
+> hold Frame a -> b
+> hold Batches a -> b
+> credit x 5 at a
+> run 1150
+> credit y 5 at b
+> run 20
+> probe a
+> run 20
 """,
 }

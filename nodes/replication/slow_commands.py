@@ -17,12 +17,9 @@ from typing import Final
 
 from es.replication.application_runner import ApplicationRunner
 from es.replication.clock_reading import ClockReading
-from es.replication.timing import Timing
+from es.replication.timing import COMPUTING_US_MAX, Timing
 from nodes.process.logs import logger
 from nodes.process.loop import read_clock
-
-COMPUTING_US_MAX: Final = 5_000_000
-"""The heartbeats stop after this time, so that an endless loop causes a failover."""
 
 SAMPLE_INTERVAL_S: Final = 0.01
 

@@ -88,7 +88,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "shared room freed for all": SeededSchedule(TERMS, 0),
     "moved at whatever hour": SeededSchedule(TERMS, 5),
     "repeated change done twice": SeededSchedule(TERMS, 67),
-    "deadline by wall clock": SeededSchedule(ROOMS, 0),
+    "deadline by wall clock": SeededSchedule(ROOMS, 3),
     "deadlines not extended": SeededSchedule(ROOMS, 0),
     "new id at a retry": SeededSchedule(FACULTIES, 0),
     "unknown told as denied": SeededSchedule(FACULTIES, 2),
@@ -99,6 +99,8 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "refusal of one attempt believed": SeededSchedule(FACULTIES, 5),
     "shrink below min_copies": "shrink below min_copies",
     "replaced disk counted": "replaced disk counted",
+    "stuck primary kept": SeededSchedule(LEDGER, 2),
+    "blocked commit ignored": SeededSchedule(LEDGER, 16),
 }
 """A seed that detects each mutant, or a directed schedule if no low seed does."""
 

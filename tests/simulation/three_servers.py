@@ -9,11 +9,15 @@ import random
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from itertools import permutations
 from typing import Final
 
 from es.replication.effects import WITNESS
 from es.replication.timing import Timing
+from es.testing.checker import InvariantViolation
+from es.testing.core_progress import check_core_progress
 from es.testing.example_ledger import Ledger
+from es.testing.fault_injector import FOREVER_US
 from es.testing.fault_profile import FaultProfile
 from es.testing.ledger_workload import LedgerLoad
 from es.testing.witness_replacement import ReplaceableWitnessCluster, WitnessReplacementLoad
@@ -25,6 +29,9 @@ SERVERS: Final = ("a", "b", "c")
 FAULTS: Final = 12
 FAULT_US_MAX: Final = 1_500_000
 WITHIN_US: Final = 10_000_000
+SEPARATED_S: Final = 40
+SEPARATED_TAKEOVERS_MAX: Final = 2
+"""R21 waits for 6, 12 and 24 s, so only two of its takeovers fit into `SEPARATED_S`."""
 
 
 class ValidatedCluster(TraceValidator, ReplaceableWitnessCluster):
@@ -56,7 +63,11 @@ class Schedule:
         for _ in range(FAULTS):
             cluster.run_for(self._random_duration_us())
             self._inject_fault()
-        cluster.run_for(FAULT_US_MAX)
+        cluster.run_for(self._random_duration_us())
+        if cluster.min_copies > 1 and self._rng.random() < 0.25:
+            self._separate_servers()
+        check_core_progress(cluster, self._rng)
+        cluster.run_for(FAULT_US_MAX)  # every scheduled fault ends
         cluster.heal()
         cluster.run_until(
             lambda: (cluster.is_in_sync() and not cluster.is_witness_empty) or bool(cluster.lost_servers),
@@ -74,6 +85,22 @@ class Schedule:
         cluster.checker.on_end(cluster.logs(), replicas)
         load.check(cluster)
         assert load.commands > 0
+
+    def _separate_servers(self) -> None:
+        """Cut the servers off from each other, so that no takeover helps. Takeovers must become rare (R21)."""
+        cluster = self.cluster
+        cluster.run_for(FAULT_US_MAX)
+        cluster.heal_core(SERVERS)
+        cluster.cut(list(permutations(SERVERS, 2)), FOREVER_US)
+        cluster.run_for(cluster.remaining_hang_us + FAULT_US_MAX)  # the earlier faults may still cause a failover
+        takeovers = 0
+        for _ in range(SEPARATED_S):
+            primary = cluster.register.primary
+            cluster.run_for(1_000_000)
+            takeovers += cluster.register.primary != primary
+        cluster.counts["takeovers among separated servers"] += takeovers
+        if takeovers > SEPARATED_TAKEOVERS_MAX + 1:  # a backup may have been asking before the cut
+            raise InvariantViolation("liveness", f"the primary changed {takeovers} times in {SEPARATED_S} s")
 
     def _random_duration_us(self) -> int:
         return self._rng.randint(10_000, FAULT_US_MAX)

@@ -19,6 +19,7 @@ from es.testing.mutants.bootstrap import BOOTSTRAP_MUTANTS
 from es.testing.mutants.early_takeover import TAKEOVER_MUTANTS
 from es.testing.mutants.log_matching import CHAIN_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
+from es.testing.mutants.stuck_primary import STUCK_PRIMARY_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
 from es.testing.mutants.witness_replacement import REPLACEMENT_MUTANTS
 from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
@@ -168,6 +169,7 @@ MUTANTS: dict[str, Mutant] = (
     | CHAIN_MUTANTS
     | SILENCE_MUTANTS
     | TAKEOVER_MUTANTS
+    | STUCK_PRIMARY_MUTANTS
     | LEAVING_MUTANTS
     | BOOTSTRAP_MUTANTS
     | REPLACEMENT_MUTANTS

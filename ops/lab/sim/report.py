@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from es.testing.core_progress import OUTCOMES
 from es.testing.directed_schedules import DIRECTED
 from ops.commands.terminal.output import print_table
 from ops.lab import check_results
@@ -114,7 +115,7 @@ def _show_coverage(totals: SuiteTotals) -> None:
 
     The situations never reached are listed only after several runs, since a short run misses most of them.
     """
-    for name in COUNTS_SHOWN:
+    for name in (*COUNTS_SHOWN, *OUTCOMES):
         click.echo(f"  {totals.counts[name]:>10} {name}")
     click.echo(totals.coverage.format_summary())
     for group, names in totals.coverage.uncovered_items().items():

@@ -1,0 +1,137 @@
+"""Connected servers replace a primary that is stuck, but not one that is busy or that they could not outdo (R21)."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from es.replication import batch_chain, data_node
+from es.testing.checker import InvariantViolation
+from es.testing.core_progress import LEASE, NEVER_ANSWERED, ONLY_READS, REMOVED, SERVED, await_core_progress
+from es.testing.directed_schedules import DIRECTED
+from es.testing.mutants import apply_mutant
+from es.testing.scripted_scenario import LEDGER, ScriptedCluster, _run_command, play
+from ops.lab.sim.mutants import MUTANTS
+from tests.simulation.lasting_cuts import Case, run_case, run_cases
+from tests.simulation.test_copies import PAIR_REQUIRING_TWO, THREE, THREE_REQUIRING_TWO, run
+from tests.simulation.three_servers import Schedule
+
+pytestmark = pytest.mark.slow
+
+
+def primaries(trace):
+    return re.findall(r"w register \d+: primary (.)", trace)
+
+
+def run_commands(cluster, commands):
+    for command in commands.split("; "):
+        _run_command(cluster, command.split())
+
+
+@pytest.mark.parametrize(
+    ("setup", "fault", "within_ms"),
+    [
+        pytest.param(THREE_REQUIRING_TWO, "cut a b; cut a c; hold Prevote c -> w", 7_000, id="cut off from backups"),
+        pytest.param(f"{THREE_REQUIRING_TWO}; crash c; run 900", "cut a b; cut a c; restart c", 8_000, id="c behind"),
+        pytest.param(THREE, "cut a w; crash c", 2_000, id="without the witness and a backup"),
+        pytest.param("run 1000; credit x 5 at a", "cut w -> a; run 600; cut b -> a", 8_000, id="receives nothing"),
+    ],
+)
+def test_r21_the_first_takeover_restores_service(setup, fault, within_ms):
+    trace = run(setup, f"{fault}; credit y 1 at a; await b {within_ms}; credit y 1 at b; run 15000")
+    assert "b says the total is 6" in trace
+    assert set(primaries(trace)) == {"b"}
+
+
+@pytest.mark.parametrize("fault", ["cut a b; cut a c", "cut b -> a; cut c -> a"])
+def test_r21_holds_survive_the_wait(fault):
+    trace = run(
+        "application rooms; min_copies 2; servers a b c; run 1000; reserve t1 1 0 at a; run 20",
+        f"{fault}; hold Prevote c -> w; await b 9000; run 100; accept t1 at b; run 20",
+    )
+    assert "b says ACCEPTED" in trace
+
+
+@pytest.mark.parametrize("fault", ["cut a b", "cut b -> a", "cut a -> b"])
+def test_r21_a_pair_that_requires_two_copies_keeps_its_primary(fault):
+    assert primaries(run(PAIR_REQUIRING_TWO, f"{fault}; run 15000")) == []
+
+
+def cluster_with_long_log(min_copies):
+    cluster = ScriptedCluster(LEDGER, "abc", min_copies)
+    run_commands(cluster, "run 500; " + "; ".join(f"credit x{number} 1 at a; run 20" for number in range(150)))
+    return cluster
+
+
+def run_slowly(cluster, name):
+    """Run for eight seconds, in which the server's event loop gets a turn only every 100 ms."""
+    for _ in range(80):
+        cluster.pause(name, 100_000)
+        cluster.run_for(100_200)
+
+
+def test_r21_a_primary_that_replays_its_log_is_not_stuck(monkeypatch):
+    cluster = cluster_with_long_log(min_copies=1)
+    monkeypatch.setattr(data_node, "REPLAY_EVENTS_PER_TURN", 1)
+    run_commands(cluster, "crash a; restart a")
+    run_slowly(cluster, "a")
+    assert cluster.nodes["a"].replica.leading is None
+    run_commands(cluster, "await a 1000")
+
+
+def test_r21_a_primary_that_fills_a_new_disk_is_not_stuck(monkeypatch):
+    cluster = cluster_with_long_log(min_copies=3)
+    monkeypatch.setattr(batch_chain, "FETCH_BATCHES_MAX", 1)
+    run_commands(cluster, "crash c; wipe c; restart c")
+    run_slowly(cluster, "c")
+    assert cluster.nodes["a"].replica.lacks_copies
+    run_commands(cluster, "run 2000")
+    assert cluster.is_in_sync()
+    assert set(primaries("\n".join(cluster.lines))) == {"a"}
+
+
+def test_r21_a_refill_without_progress_does_not_protect_the_primary():
+    trace = run(f"{THREE_REQUIRING_TWO}; crash c; wipe c; run 900", "cut a b; hold Batches a -> c; restart c; run 9000")
+    assert set(primaries(trace)) == {"b"}
+
+
+def test_r21_without_its_guard_a_takeover_breaks_a_lease():
+    name = "stuck primary replaced during a lease"
+    with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation, match="I6"):
+        play(DIRECTED[name])
+
+
+@pytest.mark.parametrize(
+    ("name", "seed"), [("stuck primary kept", 13), ("wait not doubled", 12), ("blocked commit ignored", 11)]
+)
+def test_random_schedules_of_three_servers_detect_the_mutant(name, seed):
+    with apply_mutant(MUTANTS[name]), pytest.raises(InvariantViolation, match="liveness"):
+        Schedule(seed, min_copies=2).run()
+    Schedule(seed, min_copies=2).run()
+
+
+@pytest.mark.parametrize(
+    ("commands", "outcome"),
+    [
+        ("cut a b; run 1000", REMOVED),
+        ("cut a b; cut w -> a; crash a; restart a", NEVER_ANSWERED),
+        ("downgrade a; run 1000; cut a w; cut b -> a; credit x 1 at a", LEASE),
+        ("cut a w; cut b -> a; total at a", ONLY_READS),
+    ],
+)
+def test_the_progress_check_names_the_limit_that_blocks_a_core(commands, outcome):
+    cluster = ScriptedCluster(LEDGER)
+    run_commands(cluster, f"run 1000; {commands}")
+    assert await_core_progress(cluster, ["b"]) == outcome
+
+
+def test_the_enumeration_of_cuts_detects_a_blocked_core():
+    case = Case("abc", 2, False, frozenset({("a", "b"), ("c", "a")}))
+    assert run_case(case) == SERVED
+    with apply_mutant(MUTANTS["stuck primary kept"]), pytest.raises(InvariantViolation, match="liveness"):
+        run_case(case)
+
+
+def test_a_sample_of_lasting_cuts_leaves_no_core_blocked():
+    assert run_cases(12, seed=0).failures == ()
