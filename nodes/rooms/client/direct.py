@@ -19,7 +19,7 @@ from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.client.connection import MAINTENANCE_US, PrimaryConnection
 from nodes.rooms.client.routing import build_acceptance, build_booking, configured_program_ids
 from nodes.rooms.faculty.recent_latencies import RecentLatencies
-from nodes.rooms.wire.messages import is_copy_shortage
+from nodes.rooms.outage_reasons import is_copy_shortage
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import CurveSecurity, NoSecurity, security_of

@@ -332,12 +332,3 @@ RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest | 
 ServerRequest: TypeAlias = Reserve | Answer | RegistrarRequest | PositionRequest
 RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res
 AnyMessage: TypeAlias = ServerRequest | Proposal | RegistrarAnswer | ProgramRequest
-
-
-NO_ACTIVE_SERVER: Final = "no active server is known"
-"""The reason that a client gives with NOT_ACTIVE if no server has refused its request."""
-
-
-def is_copy_shortage(reason: str | None) -> bool:
-    """Return whether a refusal's reason or a heartbeat's `waits_for` reports too few copies, which has no own code."""
-    return reason is not None and "min_copies is" in reason

@@ -15,6 +15,7 @@ from nodes.config.digests import server_digests, web_digests
 from nodes.keys.allow_list import AllowList
 from nodes.process.disk_space import disk_status
 from nodes.process.host_names import unresolved_names
+from nodes.rooms.outage_reasons import NO_PRIMARY, is_copy_shortage
 from ops.cluster.status_polling import (
     Plain,
     connected_processes,
@@ -147,6 +148,11 @@ class Observations:
             return False
         if self.servers[self.primary]["alive"]:
             return not self.servers[self.primary]["waits_for"]
+        # The primary does not answer the observer, so only its clients and backups can show that it does not serve.
+        for interface in self.status["web_interfaces"]:
+            is_refused = interface["follows"] and interface["waits_for"] == NO_PRIMARY
+            if is_refused or is_copy_shortage(interface["waits_for"]):
+                return False
         # A primary that works removes a backup that it has lost, and the backup learns that from the witness.
         return not any(self.is_cut(label, self.primary) and self.reaches_witness(label) for label in self.in_sync)
 

@@ -11,8 +11,9 @@ from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
+from nodes.rooms.outage_reasons import is_copy_shortage
 from nodes.rooms.principals import OPERATOR, Principal
-from nodes.rooms.wire.messages import DirectoryRequest, Receipt, is_copy_shortage
+from nodes.rooms.wire.messages import DirectoryRequest, Receipt
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.cluster.grants.model import AccessGrant, ChangeRejected, GrantRefused, NoPrimary
 from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE

@@ -53,7 +53,7 @@ def _hand_over(config: ClusterConfig) -> None:
     if find_primary_lacking_copies(cluster_status["servers"]):
         raise OperationError("fewer than min_copies servers are in sync and responding: see aulario status", REFUSED)
     if primary is None:
-        raise OperationError("the cluster has no primary: see aulario status", UNREACHABLE)
+        raise OperationError("no server answers as primary: see aulario status", UNREACHABLE)
     name = primary["name"]
     if "witness" in cluster_status and not cluster_status["witness"]["alive"]:
         raise OperationError(

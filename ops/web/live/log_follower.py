@@ -21,6 +21,7 @@ from es.machine import UnknownEvent
 from es.process_priority import throttle_delay_s
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.rooms.outage_reasons import NO_PRIMARY
 from nodes.rooms.wire.messages import Receipt
 from ops.config.time_zone import set_logged_zone
 from ops.errors import OperationError
@@ -29,7 +30,7 @@ from ops.log.logged_settings import logged_settings_from_history
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import POLL_QUICKLY, QUICK_FOR_S, LogUpdate, stream_updates
 from ops.web.live.position_tracker import PositionTracker
-from ops.web.live.primary_link import NO_PRIMARY, PrimaryLink
+from ops.web.live.primary_link import PrimaryLink
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader

@@ -15,8 +15,9 @@ from nodes.keys.public_keys import KeysError
 from nodes.process.loop import read_clock
 from nodes.rooms.client.call import PendingCall, ServerAnswer
 from nodes.rooms.client.position import NoPosition, new_question, position_in
+from nodes.rooms.outage_reasons import NO_PRIMARY
 from nodes.rooms.wire.messages import Receipt
-from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, NO_PRIMARY, PrimaryLink
+from ops.web.live.primary_link import BEHIND, LEVEL_WITHIN_US, PrimaryLink
 
 BACKGROUND_S: Final = 2.0
 """The pause between questions while no reader asks. It leaves time for a failover within LEVEL_WITHIN_US."""

@@ -13,11 +13,11 @@ from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import principals
 from nodes.rooms.client.direct import DirectClient
 from nodes.rooms.client_metrics import FailoverWaits
+from nodes.rooms.outage_reasons import NO_PRIMARY
 
 LEVEL_WITHIN_US: Final = 5_000_000
 """How far behind a primary an interface may be. It bounds how long a revoked grant can still read."""
 
-NO_PRIMARY: Final = "no primary can be reached"
 BEHIND: Final = "the log on this machine is behind the primary's"
 
 

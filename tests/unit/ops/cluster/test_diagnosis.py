@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from nodes.process.jobs import JobStatus
+from nodes.rooms.outage_reasons import NO_PRIMARY
 from ops.cluster import diagnosis as package
 from ops.cluster.diagnosis.verdict import _load_texts, diagnose, why_not_ready
 from ops.cluster.status_polling import process_entries, process_label
@@ -365,6 +366,16 @@ def test_stuck_primary_is_found_from_a_machine_that_cannot_reach_it():
     status["observer"]["machine"] = "b"
     hide_from_observer(processes["server-a"])
     assert (diagnose(status).verdict, codes(status)) == ("down", ["status_blocked", "stuck_primary"])
+
+
+@pytest.mark.parametrize(
+    ("waits_for", "verdict"), [(NO_PRIMARY, "down"), ("min_copies is 2", "down"), ("its log is behind", "at risk")]
+)
+def test_web_interface_shows_whether_a_hidden_primary_serves(waits_for, verdict):
+    status, processes = recorded("healthy")
+    hide_from_observer(processes["server-a"])
+    processes["web-b"].update(waits_for=waits_for)
+    assert diagnose(status).verdict == verdict
 
 
 def test_stuck_primarys_own_machine_also_advises_stopping_it_first():
