@@ -1,0 +1,88 @@
+"""Count takeovers from a primary that replays its log, fills a new disk or closes a building. There should be none.
+
+The cluster has three servers, `min_copies = 3` and the default timing, so that no backup can be removed, and each keeps
+asking to take over while the primary is busy (R21). Exit status 1 if the primary changes.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import click
+
+from ops.cluster.launcher import interrupt_on_signals
+from ops.cluster.status_polling import fetch_status
+from ops.config.directory import load_next_start_config
+from tests.bench.checkouts import THIS
+from tests.bench.large_term import ROOMS_PER_BUILDING, room_id
+from tests.bench.sizing import FIRST_YEAR, WITHIN_S, create_filled_cluster
+
+
+class Cluster:
+    def __init__(self, directory: Path, stack: ExitStack) -> None:
+        self.directory, self._stack = directory, stack
+        self.config = load_next_start_config(directory)
+
+    def start(self, *arguments: str) -> subprocess.Popen[bytes]:
+        process = THIS.start(*arguments, "--dir", self.directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self._stack.enter_context(process)
+        self._stack.callback(process.kill)
+        return process
+
+    def wait_for(self, name: str, **expected: Any) -> None:
+        """Wait until a server reports these values. Fail at once if the primary changes."""
+        deadline_s = time.monotonic() + WITHIN_S
+        while time.monotonic() < deadline_s:
+            witness = fetch_status(self.config.witness.http)
+            if witness and witness["primary"] != "a":
+                raise click.ClickException(f"{witness['primary']} took over in epoch {witness['epoch']}")
+            status = fetch_status(self.config.server(name).http)
+            if status and expected.items() <= status.items():
+                return
+            time.sleep(0.2)
+        raise click.ClickException(f"server {name} did not report {expected}")
+
+
+@contextmanager
+def timed(label: str) -> Iterator[None]:
+    started_s = time.monotonic()
+    yield
+    click.echo(f"{label}: {time.monotonic() - started_s:.0f} s, no takeover")
+
+
+@click.command(help=__doc__)
+@click.option("--sections", default=30_000, type=click.IntRange(1_500, 30_000), show_default=True, help="Per term.")
+@click.option("--years", default=10, type=click.IntRange(1), show_default=True)
+@click.option("--dir", "filled", type=click.Path(exists=True, path_type=Path), help="Use this filled, unused cluster.")
+def main(sections: int, years: int, filled: Path | None) -> None:
+    interrupt_on_signals()
+    with TemporaryDirectory(prefix="aulario-bench-") as root, ExitStack() as stack:
+        options = "--servers", "3", "--min-copies", "3"
+        cluster = Cluster(filled or create_filled_cluster(Path(root), sections, years, *options), stack)
+        with timed("start without a snapshot"):
+            servers = {name: cluster.start("server", name) for name in "abc"}
+            for name in servers:
+                cluster.wait_for(name)
+            cluster.start("witness")  # last, because it would rightly replace a primary that is not running yet
+            cluster.wait_for("a", active=True)
+        with timed("refill"):
+            servers["c"].kill()
+            servers["c"].wait()
+            cluster.wait_for("a", lacks_copies=True)
+            cluster.start("server", "c", "--rebuild")
+            cluster.wait_for("a", lacks_copies=False)
+        with timed("closure of a building"):
+            closure = *map(room_id, range(ROOMS_PER_BUILDING)), "--move", "--allow-unplaced", "--reason", "flood"
+            if cluster.start("room", "close", *closure, "--term", f"{FIRST_YEAR + years - 1}-2").wait(WITHIN_S):
+                raise click.ClickException("the building could not be closed")
+            cluster.wait_for("a", active=True, lacks_copies=False)
+
+
+if __name__ == "__main__":
+    main()
