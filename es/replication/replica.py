@@ -601,19 +601,16 @@ class Replica:
             self.leading.skip_beacon_if_idle(now)
         self._heartbeats.on_sent(now.boot_us)
         self._send_heartbeat(now)
-        self._report_if_busy(now)
-
-    def _report_if_busy(self, now: ClockReading) -> None:
-        """Keep the witness from finding this primary stuck while it replays its log or fills a new disk (R21)."""
-        primary_role = self.leading
-        is_refilling = primary_role and primary_role.lacks_copies and primary_role.tracker.take_refill_progress()
-        if (self._is_preparing_to_lead or is_refilling) and self.may_send_heartbeats(now):
-            self.node.send_to_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
-        if self.may_send_heartbeats(now):
-            self.node.send_to_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
+        if not self.may_send_heartbeats(now):
+            return
+        node, primary_role = self.node, self.leading
+        node.send_to_witness(Heartbeat(node.cluster_id, node.epoch, node.me))
+        is_refilling = primary_role and primary_role.lacks_copies and primary_role.tracker.take_refill_progress()
+        if self._is_preparing_to_lead or is_refilling:
+            node.send_to_witness(Prevote(node.cluster_id, node.epoch, node.me))  # busy, but not stuck (R21)
 
     def _on_epoch_hint(self, epoch: int, now: ClockReading) -> None:
         """Query the witness at once when a peer reports a newer epoch, at most once per heartbeat interval (R15)."""
