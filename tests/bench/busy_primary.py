@@ -21,7 +21,7 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.directory import load_next_start_config
 from tests.bench.checkouts import THIS
 from tests.bench.large_term import ROOMS_PER_BUILDING, room_id
-from tests.bench.sizing import FIRST_YEAR, WITHIN_S, create_filled_cluster
+from tests.bench.sizing import FIRST_YEAR, WITHIN_S, _create
 
 
 class Cluster:
@@ -64,7 +64,7 @@ def main(sections: int, years: int, filled: Path | None) -> None:
     interrupt_on_signals()
     with TemporaryDirectory(prefix="aulario-bench-") as root, ExitStack() as stack:
         options = "--servers", "3", "--min-copies", "3"
-        cluster = Cluster(filled or create_filled_cluster(Path(root), sections, years, *options), stack)
+        cluster = Cluster(filled or _create(Path(root), sections, years, *options), stack)
         with timed("start without a snapshot"):
             servers = {name: cluster.start("server", name) for name in "abc"}
             for name in servers:

@@ -53,10 +53,10 @@ AULARIO: Final = sys.executable, "-m", "aulario"
 def sizing(sections: int, years: int, filled: Path | None) -> None:
     """Fill the logs of a new cluster, and print the size of a log and the memory of the processes that read it."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
-        _measure(filled or create_filled_cluster(Path(root), sections, years))
+        _measure(filled or _create(Path(root), sections, years))
 
 
-def create_filled_cluster(directory: Path, sections: int, years: int, *init_options: str) -> Path:
+def _create(directory: Path, sections: int, years: int, *init_options: str) -> Path:
     init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(find_free_base_port()), *init_options]
     subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
     (directory / "rooms.csv").write_text(rooms_csv(sections))
