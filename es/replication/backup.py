@@ -363,8 +363,11 @@ class BackupRole:
         return self._is_commit_blocked() and not self._may_primary_hold_lease()
 
     def _is_commit_blocked(self) -> bool:
-        is_overdue = self.heard_us - self._blocked_since_us >= 2 * self.node.timing.grace_us
-        return is_overdue and self._blocked_commit_seq is not None and self._has_matched_commits()
+        commit_seq = self._blocked_commit_seq
+        # A shorter log has lost acknowledged writes (R2). `matched` would not do: comparing the logs needs the primary.
+        if commit_seq is None or self.node.chain.head.seq < commit_seq:
+            return False
+        return self.heard_us - self._blocked_since_us >= 2 * self.node.timing.grace_us
 
     @property
     def primary_gone_us(self) -> int | None:

@@ -160,6 +160,11 @@ REGRESSIONS: tuple[Regression, ...] = (
         None,
         "a new disk was treated as in sync while the register still named the old one",
     ),
+    Regression(
+        SeededSchedule(LEDGER, 559),
+        "blocked commit ignored",
+        "a backup that could not compare its log in a new epoch never suspected the stuck primary",
+    ),
 )
 
 COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 9, 10, 182))

@@ -122,7 +122,7 @@ def prevotes_after(beacons, author=NO_LEASE_SUFFIX):
     backup, current_register = Driver(B), register(3, A, A, B, author=author)
     backup.deliver(Registered(current_register, 0))
     backup.fsync()
-    for delay_ms, head_seq, commit_seq in [(0, 0, 0), *beacons]:
+    for delay_ms, head_seq, commit_seq in beacons:
         backup.now_us += delay_ms * 1_000
         backup.deliver(Beacon(current_register, head_seq, GENESIS_HASH, commit_seq, 0, backup.now_us))
     return backup.sent(Prevote)
