@@ -126,7 +126,7 @@ class Replica:
     def lacks_copies(self) -> bool:
         """Whether this is a primary that refuses requests because of `min_copies` (R20)."""
         primary_role = self.leading  # read once, because the status thread calls this too
-        return primary_role is not None and primary_role.shortage_since_us is not None
+        return primary_role is not None and primary_role.lacks_copies
 
     @property
     def last_promotion_attempt(self) -> PromotionAttempt:
@@ -177,7 +177,7 @@ class Replica:
         While `lacks_copies`, return how long requests have been refused. This method may be called from any thread.
         """
         primary_role = self.leading
-        if primary_role is not None and (since_us := primary_role.shortage_since_us) is not None:
+        if primary_role is not None and (since_us := primary_role.in_sync_changes.shortage_since_us) is not None:
             return max(0, now.boot_us - since_us)
         try:
             return 0 if primary_role is None else max(0, now.boot_us - primary_role.flights[0].sealed_us)
@@ -403,7 +403,7 @@ class Replica:
                 self.node.count_ignored("outdated")
                 self._on_epoch_hint(message.epoch, now)
                 if self.leading is not None and message.epoch == self.node.epoch:
-                    self.leading.has_excluded_backup = True
+                    self.leading.tracker.has_excluded_backup = True
             case Leaving():
                 self._on_leaving(message, sender, now)
             case Granted():
@@ -503,6 +503,8 @@ class Replica:
             self._send_heartbeat_if_due(now)
             # The next beacon normally comes first. An idle primary sends only every second one.
             self._next_tick_us = now.boot_us + (3 if backup_role.is_idle else 2) * node.timing.beacon_us
+            if backup_role.is_primary_stuck:  # its beacons postpone every tick
+                self._try_promotion(now)
 
     def _trusts_unconfirmed_epoch(self, sender: str, now: ClockReading) -> bool:
         """Return whether to trust, without asking the witness, that `sender` is primary of a newer epoch (R15).
@@ -602,8 +604,13 @@ class Replica:
 
     def _send_heartbeat(self, now: ClockReading) -> None:
         """Send a heartbeat to the witness, which replies with the current membership record (`Register`)."""
-        if self.may_send_heartbeats(now):
-            self.node.send_to_witness(Heartbeat(self.node.cluster_id, self.node.epoch, self.node.me))
+        if not self.may_send_heartbeats(now):
+            return
+        node, primary_role = self.node, self.leading
+        node.send_to_witness(Heartbeat(node.cluster_id, node.epoch, node.me))
+        is_refilling = primary_role and primary_role.lacks_copies and primary_role.tracker.take_refill_progress()
+        if self._is_preparing_to_lead or is_refilling:
+            node.send_to_witness(Prevote(node.cluster_id, node.epoch, node.me))  # busy, but not stuck (R21)
 
     def _on_epoch_hint(self, epoch: int, now: ClockReading) -> None:
         """Query the witness at once when a peer reports a newer epoch, at most once per heartbeat interval (R15)."""
@@ -680,7 +687,7 @@ class Replica:
             self.following = self._backup_factory(node, now.boot_us)
 
     def _try_promotion(self, now: ClockReading) -> None:
-        """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
+        """Try to become primary if this node is in sync and no primary appears to be working (R5, R6, R21)."""
         node, now_us, backup_role = self.node, now.boot_us, self.following
         register = node.register
         if backup_role is None or register is None or node.me not in register.in_sync:

@@ -56,8 +56,8 @@ def sizing(sections: int, years: int, filled: Path | None) -> None:
         _measure(filled or _create(Path(root), sections, years))
 
 
-def _create(directory: Path, sections: int, years: int) -> Path:
-    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(find_free_base_port())]
+def _create(directory: Path, sections: int, years: int, *init_options: str) -> Path:
+    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(find_free_base_port()), *init_options]
     subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
     (directory / "rooms.csv").write_text(rooms_csv(sections))
     config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')

@@ -13,11 +13,11 @@ from nodes.replication.heartbeat_format import ServerHeartbeat
 from nodes.rooms import principals
 from nodes.rooms.client.direct import DirectClient
 from nodes.rooms.client_metrics import FailoverWaits
+from nodes.rooms.outage_reasons import NO_PRIMARY
 
 LEVEL_WITHIN_US: Final = 5_000_000
 """How far behind a primary an interface may be. It bounds how long a revoked grant can still read."""
 
-NO_PRIMARY: Final = "no primary can be reached"
 BEHIND: Final = "the log on this machine is behind the primary's"
 
 
@@ -47,6 +47,12 @@ class PrimaryLink:
         if client is not None:
             client.close()
 
+    @property
+    def copy_shortage(self) -> str | None:
+        """The primary's reason for refusing requests if it has too few copies, or None."""
+        client = self.client
+        return None if client is None else client.copy_shortage
+
     def start_timing(self) -> Callable[[], None]:
         """Return a function to call when a request stops waiting. It records the wait if the primary has changed."""
         before, began_us = self._newest_primary(), read_clock().boot_us
@@ -73,7 +79,7 @@ class PrimaryLink:
         limit_us = max(LEVEL_WITHIN_US, 3_000 * self._config.timing.hb_interval_ms)
         position = client.first_position_after(read_clock().boot_us - limit_us)
         if position is None:
-            return NO_PRIMARY
+            return client.copy_shortage or NO_PRIMARY
         return None if seq >= position else BEHIND
 
     def lacks_event(self, seq: int, since_us: int) -> bool:
