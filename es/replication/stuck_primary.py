@@ -36,7 +36,7 @@ class StuckPrimaryDetector:
         self._missed_reply_us = LONG_AGO_US
         self._epoch = 0
         self._requests: dict[Member, _Requests] = {}
-        self._ended_epochs: set[int] = set()
+        self.ended_epochs: set[int] = set()
         """The epochs that consecutive takeovers from a live primary have ended."""
 
     def on_message(
@@ -61,13 +61,13 @@ class StuckPrimaryDetector:
 
     def on_takeover(self) -> None:
         """Record that the witness has accepted a claim although the primary is alive."""
-        self._ended_epochs.add(self._epoch)
+        self.ended_epochs.add(self._epoch)
 
     def _record_request(self, member: Member, register: Register, now_us: int) -> None:
         if member not in register.in_sync:
             return
         if now_us - self._last_request_us >= self.initial_wait_us:
-            self._ended_epochs.clear()
+            self.ended_epochs.clear()
         self._last_request_us = now_us
         last_us, counted_us = self._requests.get(member, _Requests())
         if now_us - last_us >= self._grace_us:
@@ -89,7 +89,7 @@ class StuckPrimaryDetector:
     def wait_us(self) -> int | None:
         """How long a backup must ask in this epoch, or None after `TAKEOVERS_MAX` takeovers."""
         # A takeover from the current epoch does not count, because the witness's write of it has failed.
-        takeovers = len(self._ended_epochs - {self._epoch})
+        takeovers = len(self.ended_epochs - {self._epoch})
         return self.initial_wait_us << takeovers if takeovers < TAKEOVERS_MAX else None
 
     def permits_takeover(self, member: Member) -> bool:

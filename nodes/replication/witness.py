@@ -189,6 +189,8 @@ class WitnessProcess(Collector):
                 primary=register.primary.node,
                 in_sync=[member.node for member in register.in_sync],
             )
+            if register.epoch - 1 in self.core.stuck_primary.ended_epochs:
+                logger().warning("replaced a primary that was running but stuck; check the links between the servers")
         return True
 
     def _reply(self, session: PeerSession, payload: bytes) -> None:

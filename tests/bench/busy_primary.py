@@ -16,6 +16,9 @@ from typing import Any
 
 import click
 
+from es.replication.messages import unpack_register
+from nodes.replication import witness_state_file
+from nodes.replication.datadir import register_path
 from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import load_next_start_config
@@ -28,9 +31,14 @@ class Cluster:
     def __init__(self, directory: Path, stack: ExitStack) -> None:
         self.directory, self._stack = directory, stack
         self.config = load_next_start_config(directory)
+        stored_register = witness_state_file.load(register_path(self.config.witness.data))
+        assert stored_register is not None
+        self.primary = unpack_register(stored_register).primary.node
 
     def start(self, *arguments: str) -> subprocess.Popen[bytes]:
-        process = THIS.start(*arguments, "--dir", self.directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        # The witness's log gives the cause of a takeover.
+        errors = subprocess.DEVNULL if arguments[0] == "server" else None
+        process = THIS.start(*arguments, "--dir", self.directory, stdout=subprocess.DEVNULL, stderr=errors)
         self._stack.enter_context(process)
         self._stack.callback(process.kill)
         return process
@@ -40,7 +48,7 @@ class Cluster:
         deadline_s = time.monotonic() + WITHIN_S
         while time.monotonic() < deadline_s:
             witness = fetch_status(self.config.witness.http)
-            if witness and witness["primary"] != "a":
+            if witness and witness["primary"] != self.primary:
                 raise click.ClickException(f"{witness['primary']} took over in epoch {witness['epoch']}")
             status = fetch_status(self.config.server(name).http)
             if status and expected.items() <= status.items():
@@ -59,7 +67,7 @@ def timed(label: str) -> Iterator[None]:
 @click.command(help=__doc__)
 @click.option("--sections", default=30_000, type=click.IntRange(1_500, 30_000), show_default=True, help="Per term.")
 @click.option("--years", default=10, type=click.IntRange(1), show_default=True)
-@click.option("--dir", "filled", type=click.Path(exists=True, path_type=Path), help="Use this filled, unused cluster.")
+@click.option("--dir", "filled", type=click.Path(exists=True, path_type=Path), help="Use this stopped cluster.")
 def main(sections: int, years: int, filled: Path | None) -> None:
     interrupt_on_signals()
     with TemporaryDirectory(prefix="aulario-bench-") as root, ExitStack() as stack:
@@ -70,18 +78,21 @@ def main(sections: int, years: int, filled: Path | None) -> None:
             for name in servers:
                 cluster.wait_for(name)
             cluster.start("witness")  # last, because it would rightly replace a primary that is not running yet
-            cluster.wait_for("a", active=True)
+            cluster.wait_for(cluster.primary, active=True)
         with timed("refill"):
-            servers["c"].kill()
-            servers["c"].wait()
-            cluster.wait_for("a", lacks_copies=True)
-            cluster.start("server", "c", "--rebuild")
-            cluster.wait_for("a", lacks_copies=False)
+            backup = min(servers.keys() - {cluster.primary})
+            servers[backup].kill()
+            servers[backup].wait()
+            cluster.wait_for(cluster.primary, lacks_copies=True)
+            cluster.start("server", backup, "--rebuild")
+            cluster.wait_for(cluster.primary, lacks_copies=False)
         with timed("closure of a building"):
-            closure = *map(room_id, range(ROOMS_PER_BUILDING)), "--move", "--allow-unplaced", "--reason", "flood"
-            if cluster.start("room", "close", *closure, "--term", f"{FIRST_YEAR + years - 1}-2").wait(WITHIN_S):
-                raise click.ClickException("the building could not be closed")
-            cluster.wait_for("a", active=True, lacks_copies=False)
+            closure = "--move", "--allow-unplaced", "--reason", "flood", "--term", f"{FIRST_YEAR + years - 1}-2"
+            rooms = [room_id(number) for number in range(ROOMS_PER_BUILDING)]
+            for half in (rooms[::2], rooms[1::2]):  # all the moves would exceed the limit of one correction
+                if status := cluster.start("room", "close", *half, *closure).wait(WITHIN_S):
+                    raise click.ClickException(f"`aulario room close` exited with status {status}")
+            cluster.wait_for(cluster.primary, active=True, lacks_copies=False)
 
 
 if __name__ == "__main__":

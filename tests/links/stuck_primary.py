@@ -84,6 +84,9 @@ def run_trial(root, situation, seed, checkouts):
     takeovers = [epoch.primary for epoch in report.epochs if epoch.cause == "failover"]
     if not checkouts and (not is_serving or len(takeovers) != 1):
         problems.append(f"service {'resumed' if is_serving else 'did not resume'}; takeovers by {takeovers}")
+    is_logged = any("running but stuck" in path.read_text() for path in root.glob("witness/cluster/**/witness.log"))
+    if not checkouts and is_logged != (situation.blocked == "servers"):
+        problems.append(f"the witness {'logged a' if is_logged else 'logged no'} stuck primary")
     return problems, result and round((result.boot_us - began_us) / 1e6, 1)
 
 
