@@ -60,7 +60,7 @@ COPY_MISSING: Final = (
     "requests cannot commit: neither server {nodes} nor the witness responds; "
     "check the witness and its disk, and start any process that is down"
 )
-TOO_FEW_COPIES: Final = "min_copies is {min_copies}, but fewer servers are in sync and responding; start the others"
+TOO_FEW_COPIES: Final = "min_copies is {min_copies}, but fewer servers are in sync and responding; check the others"
 
 
 class PromotionAttempt(NamedTuple):

@@ -149,7 +149,10 @@ class Observations:
         if self.servers[self.primary]["alive"]:
             return not self.servers[self.primary]["waits_for"]
         # The primary does not answer the observer, so only its clients and backups can show that it does not serve.
+        replaced_machines = {self.machine_of[label] for label, server in self.servers.items() if server["active"]}
         for interface in self.status["web_interfaces"]:
+            if self.machine_of[process_label(interface)] in replaced_machines:  # it may reach only the old primary
+                continue
             is_refused = interface["follows"] and interface["waits_for"] == NO_PRIMARY
             if is_refused or is_copy_shortage(interface["waits_for"]):
                 return False
@@ -196,10 +199,18 @@ class Observations:
     def _find_primary(self) -> str | None:
         active = [label for label, server in self.servers.items() if server["active"]]
         if active:
-            return max(active, key=lambda label: self.servers[label]["epoch"])
+            newest = max(active, key=lambda label: self.servers[label]["epoch"])
+            return self._find_hidden_successor(newest) or newest
         # The primary's HTTP port may be closed to the observer, while its clients receive its heartbeats.
         followed = {f"server-{process['follows']}" for process in self.processes.values() if process.get("follows")}
         return min((followed & self.servers.keys()) - self.answering_processes, default=None)
+
+    def _find_hidden_successor(self, primary: str) -> str | None:
+        """Return the server that has replaced a cut-off primary, if it runs but does not answer the observer."""
+        if self.witness is None or (self.witness["epoch"] or 0) <= self.servers[primary]["epoch"]:
+            return None
+        successor = f"server-{self.witness['primary']}"
+        return successor if successor in self.connected_processes - self.answering_processes else None
 
     def _find_in_sync_servers(self) -> set[str]:
         if self.witness is None:

@@ -396,3 +396,13 @@ def test_primary_of_a_pair_that_needs_two_copies_must_not_be_stopped():
 def test_idle_primary_without_the_witness_and_one_backup_is_stuck():
     status, _ = three_servers(1, ("server-a", "witness"), ("server-a", "server-b"))
     assert (diagnose(status).verdict, codes(status)) == ("down", ["blocked_link", "partition", "stuck_primary"])
+
+
+def test_machine_of_a_replaced_primary_does_not_report_an_outage():
+    status, processes = three_servers(2, ("server-a", "witness"), ("server-a", "server-b"))
+    for label in ("witness", "server-c"):
+        processes[label].update(epoch=processes["server-a"]["epoch"] + 1, primary="b", in_sync=["b", "c"])
+    processes["server-c"]["connected"] = ["server-b", "witness"]
+    processes["web-a"].update(follows="a", waits_for=NO_PRIMARY)
+    hide_from_observer(processes["server-b"])
+    assert (diagnose(status).verdict, "stuck_primary" in codes(status)) == ("at risk", False)
