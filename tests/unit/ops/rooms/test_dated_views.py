@@ -166,7 +166,7 @@ def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
     messages = announcer._announcements_by_group(
         EventLogReader(history).event(campus.closed_seq), get_translations("en")
     )
-    moved, unplaced, _reason = messages["Algebra"].splitlines()
+    moved, unplaced = messages["Algebra"].splitlines()
     assert "instead of" in moved and moved.endswith("October 12 and October 19")
     assert unplaced.endswith("October 14 and October 21")
 
