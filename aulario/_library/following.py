@@ -113,10 +113,13 @@ def _choose_log(cluster: ClusterOptions) -> LogSource:
 
 
 def _require_primary(cluster: ClusterOptions) -> None:
-    config = cluster.load_configuration()
-    if not any(status.get("active") for status in fetch_server_statuses(config)):
-        cause = explain_no_response(fetch_server_statuses(config))
-        raise LogUnavailable(f"could not follow the log: {cause}; check the cluster with aulario status")
+    statuses = []
+    for status in fetch_server_statuses(cluster.load_configuration()):
+        if status.get("active"):
+            return
+        statuses.append(status)
+    cause = explain_no_response(statuses)
+    raise LogUnavailable(f"could not follow the log: {cause}; check the cluster with aulario status")
 
 
 def _watch_logs(cluster: ClusterOptions, source: LogSource, outage_s: float) -> Iterator[LogSource | None]:

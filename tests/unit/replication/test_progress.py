@@ -1,4 +1,4 @@
-"""What the primary's tracker concludes from acknowledgements, without a replica."""
+"""The primary's progress tracker, tested with acknowledgements and without a replica."""
 
 from __future__ import annotations
 

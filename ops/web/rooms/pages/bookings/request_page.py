@@ -129,7 +129,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             translations_for(request),
             build_explanation(history, booking.number),
         )
-        # The search for other times can take seconds, during which the event loop would answer nobody.
+        # The search for other times can take seconds, and would block the event loop.
         workers = get_site_context(request).page_workers
         find_shortfall = partial(
             shortfall_of, history, booking.number, reason, first_day_for_remedies(history, booking)
