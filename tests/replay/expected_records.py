@@ -137,6 +137,7 @@ class ExpectedRecords:
         self.seq = 0
         self._directory = ExpectedDirectory()
         self._rules, self._owned_requests, self._accounts, self._dismissals = {}, {}, {}, {}
+        self._undo_senders = set()
 
     def assert_matches(self, copy, batches):
         """Read the next batches, which the copy has applied."""
@@ -168,7 +169,9 @@ class ExpectedRecords:
         assert moment_of(entry) in (None, history.moment(seq))
         assert history.rule_records.role_at(seq) == (stamp.role or None)
         attribution = attribution_of(entry) or Attribution()
-        if attribution.undone_import_id:
+        # An undo reverses the dismissals that precede its first event. Each sender's undo is a separate one.
+        if attribution.undone_import_id and attribution not in self._undo_senders:
+            self._undo_senders.add(attribution)
             self._dismissals = {
                 row: each for row, each in self._dismissals.items() if each[1] != attribution.undone_import_id
             }
