@@ -7,7 +7,7 @@ import shlex
 import subprocess
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -25,6 +25,20 @@ def prove_with_pytest(
 ) -> None:
     """Run the selected tests `count` times and print the outcome. Exit with status 4 if any failed."""
     interrupt_on_signals()
+    summary = run_pytest(name, selection, variables, count)
+    print_check_outcome(summary, output)
+    if summary.failures:
+        raise click.exceptions.Exit(INTEGRITY)
+
+
+def run_pytest(
+    name: str,
+    selection: Sequence[str],
+    variables: Mapping[str, str],
+    count: int,
+    repeat_options: Callable[[str], Sequence[str]] = lambda _test: (),
+) -> RunSeriesSummary:
+    """Run the selected tests `count` times. `repeat_options` returns the options that a failed test needs again."""
     began_s = time.monotonic()
     pytest = [*(f"{key}={value}" for key, value in variables.items()), "python", "-m", "pytest"]
     options = "-vv", "--tb=no", "-rpfE"  # without -vv, the summary truncates the reason for a failure
@@ -43,11 +57,9 @@ def prove_with_pytest(
         runs += len(verdicts)
         for line in failed:
             test = line.partition(" ")[2].partition(" - ")[0]
-            failures.append(CheckFailure(line, shlex.join([*pytest, "-m", "", test])))
+            failures.append(CheckFailure(line, shlex.join([*pytest, "-m", "", *repeat_options(test), test])))
         if process.returncode and not failed:  # it crashed, or found no tests
             failures.append(
                 CheckFailure(f"pytest exited with status {process.returncode}", shlex.join([*pytest, *selection]))
             )
-    print_check_outcome(RunSeriesSummary(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
-    if failures:
-        raise click.exceptions.Exit(INTEGRITY)
+    return RunSeriesSummary(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {})

@@ -9,6 +9,8 @@ import traceback
 
 import pytest
 
+from tests.seeds import repeat_options
+
 MESSAGE_LINES_MAX = 20
 NOTE_LINES_MAX = 12
 FRAMES_MAX = 7
@@ -52,7 +54,7 @@ def _describe_error(error):
 
 
 def _repeat_command(item):
-    words = [os.path.relpath(sys.executable), "-m", "pytest", item.nodeid]
+    words = [os.path.relpath(sys.executable), "-m", "pytest", item.nodeid, *repeat_options(item)]
     if seed := item.config.getoption("randomly_seed", None):
         words.append(f"--randomly-seed={seed}")
     return (f"PYTHONHASHSEED={HASH_SEED} " if HASH_SEED else "") + shlex.join(words)

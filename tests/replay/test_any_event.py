@@ -49,9 +49,9 @@ class Recording(NamedTuple):
     allocations: list[dict[tuple[str, int, str], Allocation]]
 
 
-@pytest.fixture(scope="module", params=SEEDS)
-def recording(request):
-    operations = GeneratedHistory(request.param)
+@pytest.fixture(scope="module")
+def recording(seed):
+    operations = GeneratedHistory(seed)
     with operations.reporting_failures():
         for _ in range(120):
             operations.step()
@@ -87,6 +87,7 @@ def current_rooms(history):
     return {key: names for key, names in rooms.items() if names}
 
 
+@pytest.mark.seeds(*SEEDS)
 def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_path):
     data_dir = store(tmp_path / "log", recording.batches)
     path = SnapshotFiles(data_dir, ()).path(recording.history)
@@ -104,6 +105,7 @@ def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_p
         assert current_rooms(history) == {key: each.rooms for key, each in recording.allocations[seq].items()}
 
 
+@pytest.mark.seeds(*SEEDS)
 def test_a17_replay_omits_events_that_have_not_committed(recording, tmp_path):
     commit_seq = recording.batches[-3].last_seq
     assert (
@@ -112,6 +114,7 @@ def test_a17_replay_omits_events_that_have_not_committed(recording, tmp_path):
     )
 
 
+@pytest.mark.seeds(*SEEDS)
 def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
     history, log = RequestHistory(), EventLogReader(recording.history)
     for number, batch in enumerate(recording.batches):
@@ -123,7 +126,7 @@ def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
             assert_same_past_answers(history, recording.history)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.seeds(*SEEDS)
 def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed):
     operations = GeneratedHistory(seed)
     campus = operations.campus
@@ -139,9 +142,11 @@ def test_a17_closing_a_term_changes_no_answer_for_the_event_before_it(seed):
         assert before.seq == term.closed_seq - 1
         assert_same_past_answers(before, campus.history)
         dropped_count += sum(bool(booking.dropped_times) for booking in campus.history.bookings(term.name))
-    assert dropped_count > 10
+    if seed in SEEDS:  # another seed's history may be correct with fewer
+        assert dropped_count > 10, "too few bookings lose meetings; choose other seeds"
 
 
+@pytest.mark.seeds(*SEEDS)
 def test_a17_occupants_of_each_room_are_the_requests_that_have_it(recording):
     history = recording.history
     for seq in range(1, history.seq, 5):
@@ -160,6 +165,7 @@ def difference(before, after):
     return {key: (old.rooms, new.rooms) for key, (old, new) in pairs.items() if old != new}
 
 
+@pytest.mark.seeds(*SEEDS)
 def test_a17_changes_since_any_event_equal_the_difference_of_the_states(recording):
     history, states = recording.history, recording.allocations
     for seq in range(0, history.seq, 5):
@@ -174,6 +180,7 @@ def test_a17_changes_since_any_event_equal_the_difference_of_the_states(recordin
     }
 
 
+@pytest.mark.seeds(*SEEDS)
 def test_a17_room_history_equals_the_periods_in_the_states(recording):
     history = recording.history
     for name, term in history.terms.items():

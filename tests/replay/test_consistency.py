@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from contextlib import closing
 from functools import cache, partial
+from operator import call
+from pathlib import Path
 from random import Random
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -31,26 +34,26 @@ OPERATIONS_BETWEEN_QUERIES = 30
 
 
 @pytest.fixture(scope="module")
-def check_history(tmp_path_factory):
-    """A function that checks the history of a seed only once, however many tests need its coverage."""
-
-    @cache
-    def check(seed):
-        if seed in LONG_SEEDS:
-            return check_long_history(seed)
-        return check_every_operation(seed, tmp_path_factory.mktemp("cluster"))
-
-    return check
+def check_once(pytestconfig):
+    """A function that checks a history only once, however many tests need its coverage."""
+    # The coverage tests do not run with other seeds, whose histories could fill the memory.
+    return call if pytestconfig.getoption("seeds") else cache(call)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-def test_a17_all_copies_agree_after_every_operation(seed, check_history):
-    check_history(seed)
+@pytest.fixture(scope="module")
+def coverages(check_once):
+    short = [check_once(check_every_operation, seed) for seed in SEEDS]
+    return short + [check_once(check_long_history, seed) for seed in LONG_SEEDS]
 
 
-@pytest.mark.parametrize("seed", LONG_SEEDS)
-def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_history):
-    check_history(seed)
+@pytest.mark.seeds(*SEEDS)
+def test_a17_all_copies_agree_after_every_operation(seed, check_once):
+    check_once(check_every_operation, seed)
+
+
+@pytest.mark.seeds(*LONG_SEEDS)
+def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once):
+    check_once(check_long_history, seed)
 
 
 def check_long_history(seed):
@@ -78,8 +81,13 @@ def check_long_history(seed):
     return coverage
 
 
-def check_every_operation(seed, directory):
+def check_every_operation(seed):
     """Run random operations on a cluster whose network loses and reorders messages, and return their coverage."""
+    with TemporaryDirectory() as directory:
+        return check_cluster(seed, Path(directory))
+
+
+def check_cluster(seed, directory):
     operations = GeneratedHistory(seed, partial(ReplicatedCampus, directory, seed))
     campus, cluster, random = operations.campus, operations.campus.cluster, Random(seed)
     replay = Copy(campus.replay.state, campus.history)  # follows the backup's log, from the first event on
@@ -128,15 +136,15 @@ def run_one_operation(operations):
 
 @pytest.mark.slow
 @pytest.mark.summary
-def test_those_operations_include_every_kind_of_event_amendment_and_failure(check_history):
-    seen = {name for seed in SEEDS + LONG_SEEDS for name in check_history(seed).occurrences}
+def test_those_operations_include_every_kind_of_event_amendment_and_failure(coverages):
+    seen = {name for coverage in coverages for name in coverage.occurrences}
     assert REQUIRED - seen == set(), "these never happen; generate them, or choose other seeds"
 
 
 @pytest.mark.slow
 @pytest.mark.summary
-def test_every_field_of_every_event_and_saved_state_takes_two_values(check_history):
-    constant = constant_fields([check_history(seed) for seed in SEEDS + LONG_SEEDS])
+def test_every_field_of_every_event_and_saved_state_takes_two_values(coverages):
+    constant = constant_fields(coverages)
     assert sorted(constant - CONSTANTS.keys()) == [], "these never vary; generate values, or list them in CONSTANTS"
     assert sorted(CONSTANTS.keys() - constant) == [], "these vary; remove them from CONSTANTS"
 

@@ -17,7 +17,7 @@ from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
 
 FAILING_TESTS = """
-import os
+import os, pytest
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.expected_records import ExpectedRecords
 from tests.replay.generated_history import GeneratedHistory
@@ -38,6 +38,10 @@ def test_helper():
     campus = GeneratedHistory(7).campus
     campus.history.dismissed[3] = 4
     ExpectedRecords().assert_matches(Copy(campus.replay.state, campus.history), campus.batches_after(0))
+
+@pytest.mark.seeds(1)
+def test_seeded(seed):
+    assert seed != 6
 
 def test_huge(depth=50):
     text = ("x" * 1000 + "\\n") * 100
@@ -76,7 +80,7 @@ def test_reports_are_short_and_their_command_repeats_the_failure(tmp_path):
         output = subprocess.run(
             command, shell=True, cwd=tmp_path, capture_output=True, text=True, timeout=WITHIN_S, check=False
         ).stdout
-        return dict(re.findall(r"^_+ (\w+) _+\n(.*?)\n(?=___|===)", output, re.MULTILINE | re.DOTALL))
+        return dict(re.findall(r"^_+ (\S+) _+\n(.*?)\n(?=___|===)", output, re.MULTILINE | re.DOTALL))
 
     reports = run(f"PYTHONHASHSEED=5 {shlex.quote(sys.executable)} -m pytest")
     assert len(reports["test_huge"].splitlines()) < 60
@@ -87,3 +91,7 @@ def test_reports_are_short_and_their_command_repeats_the_failure(tmp_path):
     for text in ("a snapshot: 'Other'", "seed 7", "the final operation", "PYTHONHASHSEED=5"):
         assert text in report
     assert run(report.splitlines()[-1]) == {"test_copies": report}
+
+    reports = run(f"{shlex.quote(sys.executable)} -m pytest --seeds 5-7")
+    assert list(reports) == ["test_seeded[6]"]
+    assert run(reports["test_seeded[6]"].splitlines()[-1]) == reports

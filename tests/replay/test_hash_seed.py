@@ -20,18 +20,18 @@ from tests.replay.differences import assert_equal
 from tests.replay.generated_history import GeneratedHistory
 from tests.waiting import WITHIN_S
 
-SEED, STEPS, STEPS_BETWEEN_SNAPSHOTS = 1, 120, 10
-RANDOM, BULK = f"seed {SEED}", "the bulk history"
+STEPS, STEPS_BETWEEN_SNAPSHOTS = 120, 10
+BULK = "the bulk history"
 BULK_ARGUMENTS = {BULK: {}, "the bulk history with other rooms": {"seats": 60, "weeks": 14}}
-HISTORIES = (*BULK_ARGUMENTS, RANDOM)
 MEMBERS_MIN = 4
 """Two hash seeds give a smaller set the same order too often."""
 
 
 def record_history(name):
-    """Yield the operations of each step, and what they stored."""
-    history = GeneratedHistory(SEED) if name == RANDOM else BulkHistory(**BULK_ARGUMENTS[name])
-    steps = (history.step() for _ in range(STEPS)) if name == RANDOM else history.steps()
+    """Yield the operations of each step, and what they stored. `name` is in BULK_ARGUMENTS, or is like `seed 1`."""
+    is_bulk = name in BULK_ARGUMENTS
+    history = BulkHistory(**BULK_ARGUMENTS[name]) if is_bulk else GeneratedHistory(int(name.removeprefix("seed ")))
+    steps = history.steps() if is_bulk else (history.step() for _ in range(STEPS))
     campus, seq, operation_count = history.campus, 0, 0
     with reporting_operations(name, history.log):
         for number, _ in enumerate(steps, 1):
@@ -43,7 +43,7 @@ def record_history(name):
                     if campus.history.directory.time_zone_at(seq):  # otherwise the machine's zone applies
                         stored[f"the local time of event {seq}"] = campus.history.moment(seq)
                 stored[f"the stored form of the batch up to event {seq}"] = batch.entries, batch.hash
-            if name != RANDOM or number % STEPS_BETWEEN_SNAPSHOTS == 0:
+            if is_bulk or number % STEPS_BETWEEN_SNAPSHOTS == 0:
                 stored["the state's snapshot"] = encode_state(campus.replay.state)
                 stored["the read model's snapshot"] = encode_state(campus.history)
             yield history.log[operation_count:], stored
@@ -76,19 +76,21 @@ def record_or_return_error(histories):
         return failure
 
 
-@pytest.fixture(scope="module")
-def recordings():
-    """The processes run the histories in opposite orders, so that each history finds other values in the caches."""
-    return {
-        "hash seed 1 in UTC-11": record_in_new_process(HISTORIES, PYTHONHASHSEED="1", TZ="WEST+11"),
-        "hash seed 2 in UTC+13": record_in_new_process(HISTORIES[::-1], PYTHONHASHSEED="2", TZ="EAST-13"),
+@pytest.mark.seeds(1)
+def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed(seed):
+    histories = (*BULK_ARGUMENTS, f"seed {seed}")
+    # The processes run the histories in opposite orders, so that each history finds other values in the caches.
+    recordings = {
+        "hash seed 1 in UTC-11": record_in_new_process(histories, PYTHONHASHSEED="1", TZ="WEST+11"),
+        "hash seed 2 in UTC+13": record_in_new_process(histories[::-1], PYTHONHASHSEED="2", TZ="EAST-13"),
     }
+    assert [len(recording[f"seed {seed}"]) for recording in recordings.values()] == [STEPS, STEPS]
+    for history in histories:
+        assert_same_recordings(recordings, history)
 
 
-@pytest.mark.parametrize("history", HISTORIES)
-def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed(recordings, history):
+def assert_same_recordings(recordings, history):
     (first_name, first), (second_name, second) = recordings.items()
-    assert len(first[RANDOM]) == STEPS
     log = []
     with reporting_operations(history, log):
         for (operations, stored), (_, other) in zip(first[history], second[history], strict=True):

@@ -1,0 +1,33 @@
+"""Run the tests marked `seeds` with new seeds, as one of the reliability checks of `make prove`."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+
+import click
+
+from ops.lab.check_results import RunSeriesSummary
+from tests.prove.command import command
+from tests.prove.pytest_proof import run_pytest
+
+HASH_SEEDS = 1 << 32
+"""The number of values that PYTHONHASHSEED accepts."""
+
+
+def seeds_command(name: str, path: str, *, count: int, what: str) -> click.Command:
+    """Return the command of the module `tests.NAME`. It runs the tests in `path` with consecutive seeds."""
+
+    def run_seeds(count: int, seed: int) -> RunSeriesSummary:
+        seeds = f"{seed}-{seed + count - 1}"
+        variables = {"PYTHONHASHSEED": str(seed % HASH_SEEDS)}
+        summary = run_pytest(name, (path, f"--seeds={seeds}"), variables, 1, _seed_option)
+        return replace(summary, details={"seed": seed, "seeds": seeds})
+
+    return command(name, run_seeds, count=count, what=what)
+
+
+def _seed_option(test: str) -> list[str]:
+    """Return the option that selects a failed test's seed, with which its parameters begin."""
+    match = re.search(r"\[(\d+)", test)
+    return [f"--seeds={match[1]}"] if match else []  # an error in collecting a file has no seed
