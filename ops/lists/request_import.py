@@ -41,6 +41,7 @@ class RequestImport:
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
+    `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
     """
 
     columns: Sequence[Column]
@@ -66,6 +67,7 @@ class RequestImport:
     answer_notes: Sequence[Diagnostic] = ()
     answers_to_save: ImportAnswersSaved | None = None
     roles_to_keep: Mapping[str, str] = field(default_factory=dict)
+    file_sha256: str = field(default="", compare=False)
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:

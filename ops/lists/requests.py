@@ -174,6 +174,7 @@ def _read_source(
         problems=problems.all(),
         skipped_rows=[row._replace(former_keys=former_keys.get(table.source_rows(row.row)[0], ())) for row in left_out],
         roles_to_keep=roles_to_keep(whole_table),
+        file_sha256=source.sha256,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
         skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),

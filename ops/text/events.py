@@ -72,14 +72,20 @@ def build_event_row(
 
 
 def _details_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> Iterator[str]:
-    """Yield the roles of a new grant, the breaks of a term, an import's answers, or the rules that changed."""
+    """Yield the roles of a new grant, the breaks of a term, an import's file or answers, or changed rules."""
     if principals := event.body.get("principals"):
         yield ", ".join(principals)
     yield from breaks_in_words(event, translate)
+    yield from imported_file_in_words(event, translate)
     if event.type == directory.ImportAnswersSaved.__name__:
         yield from _import_answers_in_words(event, translate)
     elif event.type == events.TermRulesSet.__name__:
         yield from _changed_rules_in_words(event, history, translate)
+
+
+def imported_file_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
+    if file_sha256 := event.body.get("file_sha256"):
+        yield translate("log.import_file", sha256=file_sha256)
 
 
 def _import_answers_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:

@@ -1,7 +1,10 @@
 """A list that was imported with meanings is sent again every night, with other columns and by other means."""
 
 import json
+import subprocess
+import sys
 from functools import cache
+from hashlib import sha256
 from urllib.parse import urlencode
 
 import pytest
@@ -267,6 +270,36 @@ def test_unusable_file_changes_nothing(system, front_end):
     assert "there is no faculty 99" in system.send_file(front_end, faculty=99)
     assert "faculty" in system.send_file(front_end)
     assert system.writer.last_seq() == seq
+
+
+def logged_file_hashes(writer, after_seq):
+    """Return the hash in each of the term's `ImportStarted` events, or None if the event has none."""
+    lines = writer.api.run("log", "export", "--kind", "imports", "-o", "json").splitlines()
+    starts = [event for event in map(json.loads, lines) if event["type"] == "ImportStarted"]
+    return [event["body"].get("file_sha256") for event in starts if event["seq"] > after_seq]
+
+
+@pytest.mark.parametrize("front_end", FRONT_ENDS)
+def test_log_has_the_hash_of_each_file_that_changed_something(system, front_end):
+    seq, titles = system.writer.last_seq(), ["Course", "Hours", "Room"]
+    # Keeping the two rooms of one section makes the import read the file a second time.
+    book = workbook([titles, ["Art", "Mo 8-10", "A-1"], ["Art", "Tu 8-10", "A-2"]])
+    text = b"\xef\xbb\xbfCourse,Hours\r\nLaw,We 8-10\r\n"
+    for content in (book, text, text + b"\r\n"):
+        system.file.write_bytes(content)
+        assert isinstance(system.send_file(front_end, faculty=1, keep_rooms=True), dict)
+    assert logged_file_hashes(system.writer, seq) == [sha256(book).hexdigest(), sha256(text).hexdigest()]
+
+
+def test_log_has_the_hash_of_the_bytes_as_sent_and_none_for_rows(system):
+    writer, seq = system.writer, system.writer.last_seq()
+    piped, declared = b"Course,Hours\nArt,Mo 8-10\n", "Course,Hours\nŁódź,Tu 8-10\n".encode("cp1250")
+    options = "--faculty", "1", "--term", writer.term, "--dir", writer.api.directory, "--yes"
+    subprocess.run([sys.executable, "-m", "ops.cli", "import", "/dev/stdin", *options], input=piped, check=True)
+    path, headers = f"/terms/{writer.term}/sections?faculty=1", {"Content-Type": "text/csv; charset=windows-1250"}
+    assert writer.api.call("PUT", path, declared, token=writer.token, headers=headers).status == 200
+    writer.send_list(system.sections())
+    assert logged_file_hashes(writer, seq) == [sha256(piped).hexdigest(), sha256(declared).hexdigest(), None]
 
 
 def test_file_needs_the_roles_of_its_faculties(system, api):

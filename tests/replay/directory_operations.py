@@ -118,7 +118,8 @@ class DirectoryOperations(RandomCommands):
 
     def start_import(self):
         term, digest = self._choice(["2031-1", "2031-2"]), self._choice(["", self._hash()])
-        return self._command(events.ImportStarted(self._campus.new_id(), term, self._some(FACULTIES), digest))
+        start = events.ImportStarted(self._campus.new_id(), term, self._some(FACULTIES), digest)
+        return self._command(start._replace(file_sha256=digest[::-1]))
 
     def save_answers(self):
         header, columns = self._choice(["header 1", "header 2"]), self._choice(["", "program,-", "-,program,seats"])

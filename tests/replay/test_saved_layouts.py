@@ -23,6 +23,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.copies import Copy, assert_agree
 from tests.replay.instructor_history import FORMER, INSTRUCTOR
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
+from tests.replay.sixth_level_history import FILE_IMPORT
 from tests.replay.table_history import ROOM_ANSWERS, SECTION_ANSWERS, UNUSED_ANSWERS
 from tests.replay.third_level_history import IMPORTED, OPERATOR, requirements_with_meanings
 
@@ -80,6 +81,13 @@ def test_stored_snapshots_of_level_4_have_the_zones_orders_answers_and_assignmen
 
 def test_stored_snapshots_of_level_5_have_the_tables_of_lists() -> None:
     assert restored_history("rooms-tables").directory.import_answers[:2] == [ROOM_ANSWERS, SECTION_ANSWERS]
+
+
+def test_stored_snapshots_of_level_6_have_the_hash_of_an_imported_file() -> None:
+    history = restored_history("rooms-file-hash")
+    newest_start = next(iter(history.event_seqs(types=["ImportStarted"])))
+    assert history.directory.format_level == 6
+    assert dict(history.event_summary(newest_start).body) == FILE_IMPORT._asdict()
 
 
 def test_stored_event_has_its_title_in_place_of_its_program() -> None:

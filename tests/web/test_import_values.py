@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from hashlib import sha256
 from uuid import uuid4
 
 import pytest
@@ -44,6 +45,8 @@ def test_meaning_chosen_on_the_page_is_kept_for_the_command(site, browse, check_
     page.select("#valor-1-2", "laboratorio")
     page.click("Leer el archivo así")
     send(page, "Reservar aula para 3 grupos")
+    uploaded_hash = sha256(text.encode("utf-8-sig")).hexdigest()
+    assert uploaded_hash in site.run("log", "export", "--kind", "imports", "-o", "csv")
 
     (file := tmp_path / "lista.csv").write_text(text)
     rows = site.rows("import", file, "--term", term, "--faculty", 2, "--yes")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hashlib import sha256
 from itertools import count
 
 import pytest
@@ -71,6 +72,12 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     page.click("Log")
     lines = [line for line in page.texts("#events tbody tr") if "Import for" in line or "Algebra" in line]
     assert len(lines) == 1 and f"Import for term {term}: 2 booked, 1 denied" in lines[0]
+    file_hash = sha256(COURSES).hexdigest()
+    assert f"SHA-256 of the file: {file_hash}" in lines[0]
+    starts = browse("/registro?tipo=imports")
+    starts.click(starts.find("#events tbody tr", f"{term}SHA-256 del archivo: {file_hash}").find("a"))
+    assert file_hash in starts.text("#moment aside")
+    check_look(starts, "log-import-start")
     assert "primary" not in page.text("#events")
     assert "primary" in browse("/registro?tipo=cluster", language="en").text("#events")
     assert "Choir" in browse("/registro?facultad=1", language="en").text("#events")
@@ -87,6 +94,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     page.click("Log")
     newest, previous, *_ = page.texts("#events tbody tr")
     assert "Undo of an import" in newest and "Import for term" in previous
+    assert file_hash not in newest
     page.click("Terms")
     assert "Undo sent" in page.find(".imports", f"term {term}").text()
 

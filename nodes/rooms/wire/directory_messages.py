@@ -191,6 +191,7 @@ _CHANGES: Final = (
         Field("semester", "term", NAME),
         Field("facultades", "faculty_ids", _FACULTY_IDS),
         Field("huella", "digest", NAME, ""),
+        Field("archivo_sha256", "file_sha256", _HASH, ""),
     ),
     declare_message(
         events.ImportAnswersSaved,

@@ -12,6 +12,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from hashlib import sha256
 from types import MappingProxyType
 from typing import IO, Final, NamedTuple
 
@@ -188,11 +189,13 @@ class Table(NamedTuple):
 class DecodedFile(NamedTuple):
     """The candidate tables of a file: one per sheet for a spreadsheet, or one per separator for a text file.
 
-    `first_non_utf8_line` is the first line that is not UTF-8, if the encoding had to be guessed.
+    `first_non_utf8_line` is the first line that is not UTF-8, if the encoding had to be guessed. `sha256` is the hash
+    of the file's bytes before any conversion; it is empty if the tables did not come from a file.
     """
 
     tables: Sequence[Table]
     first_non_utf8_line: int | None = None
+    sha256: str = ""
 
 
 def read_content(file: IO[bytes]) -> bytes:
@@ -205,13 +208,21 @@ def read_content(file: IO[bytes]) -> bytes:
 
 
 def read_candidate_tables(
-    data: bytes, *, verbatim: bool = False, text_rows_max: int = TABLE_ROWS_MAX, allows_one_column: bool = False
+    data: bytes,
+    *,
+    verbatim: bool = False,
+    text_rows_max: int = TABLE_ROWS_MAX,
+    allows_one_column: bool = False,
+    charset: str = "",
 ) -> DecodedFile:
     """Return the candidate tables of a file, or raise `InvalidImportFile`.
 
     With `verbatim`, cells are read as stored: escapes are kept, number formats are ignored and error cells are empty.
-    The table of a text file is truncated if it has more than `text_rows_max` rows.
+    The table of a text file is truncated if it has more than `text_rows_max` rows. `charset` is the encoding that the
+    file's sender declared.
     """
+    file_sha256 = sha256(data).hexdigest()
+    data = _convert_to_utf8(data, charset)
     if not data.strip(b"\0\t\r\n ,;\xef\xbb\xbf"):
         raise InvalidImportFile(Diagnostic("empty"))
     if data.startswith(_SPREADSHEET_MAGIC):
@@ -219,7 +230,7 @@ def read_candidate_tables(
         sheets = [convert(rows, name) for name, rows in read_sheets(data) if rows]
         if not sheets:
             raise InvalidImportFile(Diagnostic("empty"))
-        return DecodedFile(sheets)
+        return DecodedFile(sheets, sha256=file_sha256)
     text, first_non_utf8_line = _decode(data)
     if text.lstrip().startswith("<"):
         raise InvalidImportFile(Diagnostic("markup"))
@@ -233,10 +244,10 @@ def read_candidate_tables(
     tables = [_parse_delimited(text, separator, clean, text_rows_max) for separator in SEPARATORS]
     if not any(table.regular_row_count for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
-    return DecodedFile(tables, first_non_utf8_line)
+    return DecodedFile(tables, first_non_utf8_line, file_sha256)
 
 
-def convert_to_utf8(data: bytes, charset: str) -> bytes:
+def _convert_to_utf8(data: bytes, charset: str) -> bytes:
     """Convert text from the charset that its sender declared, unless its bytes show another encoding.
 
     Many clients declare a charset regardless of the file, so one that is unknown or does not fit is ignored.

@@ -81,8 +81,9 @@ class BulkSubmission:
         operator: Principal | None = None,
         progress: Callable[[int], None] = lambda _done: None,
         answers: ImportAnswersSaved | None = None,
+        file_sha256: str = "",
     ) -> None:
-        self.unsaved_answers = answers
+        self.unsaved_answers, self._file_sha256 = answers, file_sha256
         self.pauses_on_mismatch, self._operator_principal, self._on_progress = pauses_on_mismatch, operator, progress
         self._term, self._sender, self._listed_requests = term, sender, requests
         self.import_id = ""
@@ -202,7 +203,7 @@ class BulkSubmission:
         if role is None:
             return 0
         digest = import_digest(self._listed_requests, self.preview.options)
-        start = ImportStarted(str(uuid4()), self._term, tuple(sorted(faculty_ids)), digest)
+        start = ImportStarted(str(uuid4()), self._term, tuple(sorted(faculty_ids)), digest, self._file_sha256)
         if earlier_id := self.preview.continuable.get(digest):
             with suppress(ImportRefused):  # another import may have superseded it since the preview
                 return self._log_start(start._replace(import_id=earlier_id), role)

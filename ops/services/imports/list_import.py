@@ -130,6 +130,7 @@ class ListImport:
             operator=operator_of(self.actor),
             progress=self.show_sending,
             answers=self.parsed_file.answers_to_save,
+            file_sha256=self.parsed_file.file_sha256,
         )
         return self.submission
 

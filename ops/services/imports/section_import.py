@@ -14,6 +14,7 @@ from nodes.rooms.wire.messages import FAILED, Receipt
 from ops.errors import UNREACHABLE
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
+from ops.lists.files.tables import read_candidate_tables
 from ops.lists.requests import RequestImport
 from ops.services.bookings.submit import FOR_WHOLE_WEEK
 from ops.services.client_calls.arguments import invalid_argument, require_faculty
@@ -50,6 +51,7 @@ class SectionsToImport(NamedTuple):
     sheets: Sequence[str] = ()
     keep_rooms: bool = False
     cross_listed: bool = False
+    charset: str = ""
 
 
 def check_sections(
@@ -130,7 +132,8 @@ def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections
     """Read a file with the kept answers. Raises Forbidden, or InvalidInput where `aulario import --yes` stops."""
     try:
         options = ReadOptions(sections.faculty, sheets=sections.sheets)
-        parsed_file = reader.read(sections.file or b"", config.faculty_names(), options)
+        source = read_candidate_tables(sections.file or b"", charset=sections.charset)
+        parsed_file = reader.read(source, config.faculty_names(), options)
         parsed_file = with_list_choices(parsed_file, cross_listed=sections.cross_listed, keep_rooms=sections.keep_rooms)
     except InvalidImportFile as cause:
         remedy = "give a faculty" if cause.diagnostic.code == "no_faculty" else "check the file with aulario import"

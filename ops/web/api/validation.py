@@ -11,7 +11,6 @@ from urllib.parse import parse_qsl
 
 import msgspec
 
-from ops.lists.files.tables import convert_to_utf8
 from ops.services.json_types import Input
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.problems import ApiError, invalid_field_error
@@ -59,8 +58,8 @@ def parse_body(endpoint: Endpoint, content: bytes, content_type: str = "") -> In
         if content:
             raise invalid_field_error("body", "this route takes no body")
         return None
-    if endpoint.accepts_file and (file := _file_in_body(content, content_type)) is not None:
-        return file
+    if endpoint.accepts_file and _is_file(content, content_type):
+        return content
     # msgspec checks the length of an array only after it has built every item, so estimate the size first.
     if content.count(b"{") > OBJECTS_MAX or content.count(b",") > VALUES_MAX:
         raise invalid_field_error(
@@ -75,16 +74,21 @@ def parse_body(endpoint: Endpoint, content: bytes, content_type: str = "") -> In
         raise invalid_field_error("body", f"expected JSON in UTF-8 ({error}){remedy}") from None
 
 
-def _file_in_body(content: bytes, content_type: str) -> bytes | None:
-    """Return the file, or None if the body is meant as JSON. By default, clients send no type or that of a form."""
+def parse_content_type(content_type: str) -> Message:
     header = Message()
     header["Content-Type"] = content_type
+    return header
+
+
+def _is_file(content: bytes, content_type: str) -> bool:
+    """Return False if the body is meant as JSON. By default, clients send no type or that of a form."""
+    header = parse_content_type(content_type)
     if _JSON_START.match(content) or header.get_content_subtype().endswith("json"):
-        return None
+        return False
     if header.get_content_maintype() == "multipart":
         remedy = "send the file itself as the body, as with curl -T or --data-binary"
         raise invalid_field_error("body", f"a multipart form is not accepted; {remedy}")
-    return convert_to_utf8(content, header.get_content_charset(""))
+    return True
 
 
 def _convert_parameter(name: str, text: str, kind: Any) -> Any:

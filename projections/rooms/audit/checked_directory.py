@@ -41,6 +41,7 @@ _LEVELS: Final = {
     ("ImportAnswersSaved", 2): 4,
     ("ImportAnswersSaved", 3): 5,
     ("ImportStarted", 2): 2,
+    ("ImportStarted", 3): 6,
     ("MailPositionSaved", 1): 2,
     ("Reinstated", 2): 2,
     ("Released", 3): 2,

@@ -275,6 +275,8 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
     latest_ids = {directory.latest_imports.get((change.term, faculty_id)) for faculty_id in change.faculty_ids}
     if latest_ids == {change.import_id}:
         return None
+    if directory.format_level < required_level(events.ImportStarted, version=3):
+        change = change._replace(file_sha256="")
     may_log_digest = directory.format_level >= required_level(events.ImportStarted, version=2)
     return change if may_log_digest else change._replace(digest="")
 

@@ -9,6 +9,7 @@ from projections.rooms.directory.format_levels import (
     MOMENTS_LEVEL,
     POSITIONS_LEVEL,
     SETTINGS_LEVEL,
+    SIXTH_LEVEL,
     TABLES_LEVEL,
 )
 from projections.rooms.directory.grants import Grant
@@ -85,18 +86,20 @@ class TimeZoneChosen(NamedTuple):
     previous: str = ""
 
 
-@event_type(older_lengths=(3,), levels=(DIRECTORY_LEVEL, MOMENTS_LEVEL))
-@added_fields("digest")
+@event_type(older_lengths=(3, 4), levels=(DIRECTORY_LEVEL, MOMENTS_LEVEL, SIXTH_LEVEL))
+@added_fields("digest", later=[("file_sha256",)])
 class ImportStarted(NamedTuple):
     """An import began. It supersedes the earlier imports of this term that share a faculty with it.
 
     `digest` identifies the list and its options, so that a sender can recognize a list that is sent again.
+    `file_sha256` is the hash of the bytes of the list's file, if it had one. No decision depends on it.
     """
 
     import_id: str
     term: str
     faculty_ids: tuple[int, ...]
     digest: str = ""
+    file_sha256: str = ""
 
 
 @event_type(older_lengths=(4, 6), levels=(POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL))

@@ -33,7 +33,10 @@ Also allows the time zone, import answers by column title, instructors of single
 TABLES_LEVEL: Final = 5
 """Allows a list's whole table of columns, the answers for room lists, and one program for each faculty's events."""
 
-NEWEST_LEVEL: Final = TABLES_LEVEL
+SIXTH_LEVEL: Final = 6
+"""Allows the SHA-256 of an imported file."""
+
+NEWEST_LEVEL: Final = SIXTH_LEVEL
 
 
 def require_known_level(level: int) -> None:

@@ -39,6 +39,14 @@ def list_imports(history: RequestHistory) -> list[LoggedImport]:
     return list(reversed(imports.values()))
 
 
+def find_import_start(history: RequestHistory, logged: LoggedImport) -> int | None:
+    """Return the `ImportStarted` event that precedes an import's first change."""
+    for seq in history.event_seqs(logged.seqs[0], types=["ImportStarted"]):
+        if (summary := history.event_summary(seq)) and ("import_id", logged.id) in summary.body:
+            return seq
+    return None
+
+
 def summarize_import(history: RequestHistory, logged: LoggedImport) -> ImportSummary:
     steps = [step for seq in logged.seqs for step in history.steps_at(seq)]
     changes = set()

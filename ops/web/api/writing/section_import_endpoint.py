@@ -19,6 +19,7 @@ from ops.services.json_types import Input
 from ops.web.api.endpoints import Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, unavailable_error
+from ops.web.api.validation import parse_content_type
 from ops.web.api.writing.section_import_job import SectionImport, import_error
 
 WAIT_S: Final = 19.0
@@ -51,6 +52,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     import continues; send the same list again for its result.
     A CSV file or workbook is treated as by `aulario import --yes`. Repeat `sheet` for several sheets, or give `*`.
     """
+    content_type = parse_content_type(call.request.headers.get("content-type", ""))
     sections = SectionsToImport(
         parameters.term,
         () if isinstance(body, bytes) else body.sections,
@@ -63,6 +65,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         sheets=parameters.sheet,
         keep_rooms=parameters.keep_rooms,
         cross_listed=parameters.cross_listed,
+        charset=content_type.get_content_charset("") if isinstance(body, bytes) else "",
     )
     return await run_import(call, sections, is_preview=parameters.plan)
 

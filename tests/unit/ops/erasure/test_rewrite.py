@@ -252,9 +252,9 @@ def test_kept_answers_about_the_person_are_dropped_and_do_not_apply_to_other_val
 
 def test_digests_of_lists_and_calls_are_blanked():
     campus = campus_with_ana()
-    campus.change(ImportStarted("list", TERM, (1,), "list digest"))
+    campus.change(ImportStarted("list", TERM, (1,), "list digest", "file digest"))
     campus.amend("class", Attribution(request_digest="call digest"), seats=12)
-    assert text_of(campus.batches).count(" digest") == 2
+    assert text_of(campus.batches).count(" digest") == 3
     assert " digest" not in text_of(erase(campus))
 
 

@@ -15,7 +15,14 @@ from ops.config.command_lines import pasteable_command
 from ops.log.event_criteria import KINDS
 from ops.text.actors import actor_in_words, person_in_words
 from ops.text.dates import date_in_words, dates_in_words
-from ops.text.events import EventRow, breaks_in_words, build_event_row, event_in_words, steps_in_words
+from ops.text.events import (
+    EventRow,
+    breaks_in_words,
+    build_event_row,
+    event_in_words,
+    imported_file_in_words,
+    steps_in_words,
+)
 from ops.text.meeting_times import hours_in_words
 from ops.text.output_formats import XLSX
 from ops.text.placements import closure_updates_in_words
@@ -35,7 +42,7 @@ from ops.web.views.faculty_order import ordered_faculties
 from ops.web.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, group_rooms_by_building
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.import_changes import import_of_event
-from projections.rooms.queries.import_summaries import summarize_import
+from projections.rooms.queries.import_summaries import find_import_start, summarize_import
 from projections.rooms.queries.request_schedules import (
     closure_updates,
     revisions_at,
@@ -176,10 +183,13 @@ def _event_list_row(
         return build_event_row(event, history, filters.selection.subject, translate, REQUESTS_NAMED, reader)
     summary = summarize_import(history, logged)
     key = "log.imported" if event.seq in filters.imports else "log.import_undone"
-    headline = translate(key, term=summary.term, result=import_result_in_words(summary, translate))
+    lines = [translate(key, term=summary.term, result=import_result_in_words(summary, translate))]
+    start_seq = find_import_start(history, logged) if event.seq in filters.imports else None
+    if start_seq and (start := follower.log.event(start_seq)):
+        lines += imported_file_in_words(start, translate)
     if len(summary.faculty_ids) > 1:  # the event's role is only that of the first row's faculty
-        return EventRow(event, person_in_words(history, event.seq, translate), [headline])
-    return EventRow(event, actor_in_words(history, event.seq, event.actor, translate), [headline])
+        return EventRow(event, person_in_words(history, event.seq, translate), lines)
+    return EventRow(event, actor_in_words(history, event.seq, event.actor, translate), lines)
 
 
 def _format_verify_command(verifier: LogVerifier) -> str | None:
@@ -209,6 +219,7 @@ async def _room_map_at_event(
     changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)
     sentences += closure_updates_in_words(updates, translate)
     sentences += breaks_in_words(event, translate)
+    sentences += imported_file_in_words(event, translate)
 
     booking = history.booking_of_event(seq)
     if booking is None:
