@@ -1,7 +1,7 @@
 """Internal: which fields of the events hold personal data. Visibility, erasure and the manual follow this declaration.
 
 Every field that can hold text is declared in FIELDS, and a test fails for one that is not. No decision about a booking
-uses this module.
+uses this module. Auditors keep event digests for years, so a released field must stay personal or not personal.
 """
 
 from __future__ import annotations
@@ -215,3 +215,41 @@ def _rewrite_texts(field: PersonalField, value: Any, replace: Replace) -> Any:
     if isinstance(value, tuple):
         return tuple(_rewrite_texts(field, item, replace) for item in value)
     return replace(field, value) if isinstance(value, str) else value
+
+
+def body_without_personal_fields(entry: LogEntry) -> Any:
+    """Return an event's stored body with None in each field that an erasure may rewrite."""
+    if entry.application != events.NAME:
+        return entry.body
+    record = events.TYPES[entry.type]
+    if not has_suffix(entry.version):
+        return _mask_record(record, entry.body)
+    suffix = _mask_record(Stamp if has_stamp(entry.version) else Attribution, entry.body[-1])
+    return [*_mask_record(record, entry.body[:-1]), suffix]
+
+
+def _mask_record(record: type, values: tuple[Any, ...], start: int = 0) -> list[Any]:
+    if record is directory.ErasureOrdered:  # an erasure also sets `is_done`, which is no text
+        return [None] * len(values)
+    masked = list(values)
+    for position, name in _personal_positions(record, start):
+        if position < len(values):
+            masked[position] = _mask_field(record, name, values[position])
+    return masked
+
+
+def _mask_field(record: type, name: str, value: Any) -> Any:
+    content = FIELDS[record].get(name, NOT_PERSONAL)
+    if isinstance(content, DataClass):
+        return value if content is NOT_PERSONAL else None
+    if isinstance(content, ByKey):
+        return [(key, text) for key, text in value if content.class_of(key) is NOT_PERSONAL]
+    if isinstance(content, Each):
+        if content.record is InstructorPeriod:  # an erasure sorts the periods by their new accounts
+            return None
+        return [_mask_record(content.record, item) for item in value]
+    if isinstance(content, Tail):
+        return _mask_record(content.record, value, content.start)
+    if isinstance(content, Changes):
+        return [(field, _mask_field(content.record, field, new)) for field, new in value]
+    return _mask_record(content, value)

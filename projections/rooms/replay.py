@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
+from hashlib import sha256
 from typing import NamedTuple
+
+import msgpack
 
 from es.codec import Batch, decode_batch, is_canonical
 from es.machine import EventNotApplicable, UnknownEvent
@@ -14,6 +17,7 @@ from projections.rooms.audit.term_filter import TermFilter
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.personal_data import body_without_personal_fields
 
 
 class Verdict(NamedTuple):
@@ -87,6 +91,30 @@ class PartialReplay:
             stages, filtered, Verdict(len(filtered)), lambda: [self.history.seq, self._rooms_checker.seq]
         )
         return verdict.violation
+
+
+class EventDigest:
+    """A hash of all events, which no erasure changes. docs/reference/storage.md specifies its input.
+
+    It reads the stored fields without upcasting them, so that later releases compute the same value.
+    """
+
+    def __init__(self) -> None:
+        self._hash, self._seq = sha256(), 0
+
+    def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
+        """Add the next batches, or return the first malformed event, which a partial replay may have skipped."""
+        return _run_stages([self._add_batch], batches, Verdict(len(batches)), lambda: [self._seq]).violation
+
+    def hexdigest(self) -> str:
+        return self._hash.hexdigest()
+
+    def _add_batch(self, batch: Batch) -> None:
+        pack = msgpack.Packer().pack
+        for entry in batch.entries:
+            self._seq = batch.first_seq + entry.offset
+            header = self._seq, batch.ts_us, entry.application, entry.type, entry.version, entry.actor, entry.request_id
+            self._hash.update(pack((*header, body_without_personal_fields(entry))))
 
 
 def _run_stages(

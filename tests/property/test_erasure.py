@@ -18,6 +18,7 @@ from projections.rooms.domain.attribution import OIDC, Attribution
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.history.store import RequestHistory
+from tests.replay.kept_logs import event_digest
 from tests.unit.ops.erasure.campus import ErasureCampus, imported
 from tests.unit.ops.erasure.test_rewrite import rewrite
 from tests.unit.rooms.ruled_campus import TERM, on
@@ -123,7 +124,7 @@ def test_only_the_person_is_erased_and_the_preview_tells_all(seed):
     shorter = list(map(previewer.rewrite, previewed_batches))
     preview = previewer.finish(date(2031, 3, 12))
 
-    batches = rewrite(campus.batches, seq, orders[seq])  # it compares the allocations at every event
+    batches = rewrite(campus.batches, seq, orders[seq])  # it compares the allocations and the event digests
     assert batches[: len(shorter)] == shorter
     length = campus.random.randrange(len(batches))
     assert rewrite(campus.batches[:length], seq, orders[seq]) == batches[:length]
@@ -157,3 +158,4 @@ def test_orders_give_the_same_log_together_as_one_by_one(seed):
     for seq in seqs:
         batches = list(map(LogRewriter({seq: find_erasure_orders(batches)[seq]}).rewrite, batches))
     assert list(map(LogRewriter(find_erasure_orders(campus.batches)).rewrite, campus.batches)) == batches
+    assert event_digest(batches) == event_digest(campus.batches)

@@ -12,7 +12,7 @@ import gzip
 import json
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from datetime import date
 from hashlib import sha256
@@ -52,6 +52,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
+from projections.rooms.replay import EventDigest
 from tests.replay.activated_history import add_activated_history
 from tests.replay.fourth_level_history import add_fourth_level_history
 from tests.replay.instructor_history import add_instructor_history
@@ -120,6 +121,12 @@ def digest(machine: Machine) -> str:
     """Return the SHA-256 of the machine's whole state."""
     assert isinstance(machine, RoomsMachine)
     return sha256(msgpack.packb(machine.inventory.to_plain())).hexdigest()
+
+
+def event_digest(batches: Iterable[Batch]) -> str:
+    computed = EventDigest()
+    assert computed.apply(list(batches)) is None
+    return computed.hexdigest()
 
 
 def current_event_kinds() -> set[str]:

@@ -12,6 +12,7 @@ from ops.services.erasure.logs import LogStatus, confirms_checkpoints, inspect_l
 from projections.rooms.directory.events import ErasureOrdered
 from projections.rooms.domain.origin import Origin
 from projections.rooms.history.store import RequestHistory
+from tests.replay.kept_logs import event_digest
 from tests.unit.ops.command import aulario
 
 ARCHIVE = Path(__file__).with_name("erasure-format-1.tar.xz")
@@ -21,6 +22,9 @@ ANA_ORDER, EVA_ORDER = 18, 20
 
 TWO_ORDERS_ARCHIVE = Path(__file__).with_name("erasure-two-orders.tar.xz")
 """A cluster with `min_copies = 2`, in which one `aulario erase` carried out the orders 12 and 14."""
+
+EVENT_DIGEST = "2d37f3a09f2b3daac31ea18dcc705f584d67df7ddadca65bca4464fcf4c9ea5c"
+TWO_ORDERS_EVENT_DIGEST = "3accc47756871609e62f2358e549fbdd858679b0c9ce90d97f194cce8e9c3a7a"
 
 
 @pytest.fixture
@@ -34,6 +38,21 @@ def directory(request, tmp_path):
 def read_history(data):
     with open_log_readonly(data) as log:
         return RequestHistory.of(log.batches())
+
+
+def read_event_digest(data):
+    with open_log_readonly(data) as log:
+        return event_digest(log.batches())
+
+
+@pytest.mark.parametrize(
+    ("directory", "expected"),
+    [(ARCHIVE, EVENT_DIGEST), (TWO_ORDERS_ARCHIVE, TWO_ORDERS_EVENT_DIGEST)],
+    ids=["one order", "two orders"],
+    indirect=["directory"],
+)
+def test_stored_logs_keep_their_event_digest_whether_erased_or_not(directory, expected):
+    assert [read_event_digest(directory / f"server-{name}") for name in "ab"] == [expected, expected]
 
 
 def test_stored_record_marks_the_rewritten_log_and_signs_it(directory):
@@ -85,4 +104,5 @@ def test_interrupted_erasure_is_finished_and_followed_by_the_next(directory):
     assert not list(directory.glob("server-*/erasing"))
     contents = b"".join(path.read_bytes() for path in directory.rglob("*") if path.is_file())
     assert not any(text in contents for text in (b"ana@example.edu", b"Ana Gil", b"eva@example.edu"))
+    assert EVENT_DIGEST in aulario("replay", "--digest", "--dir", directory).stdout
     assert "logs equal" in aulario("audit", "check", "--dir", directory).stdout

@@ -29,7 +29,7 @@ from ops.commands.rooms.listings.allocation_output import print_allocations, pri
 from ops.commands.rooms.listings.omitted_events import print_note_on_omitted_events
 from ops.commands.rooms.options.allocation_filter import add_filter_options
 from ops.commands.terminal.abbreviations import short_hash
-from ops.commands.terminal.output import output_option
+from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.progress import progress_reporter
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
@@ -46,7 +46,7 @@ from ops.text.output_formats import CSV, JSON, TABLE, XLSX
 from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, TermFilter, TermOutline, outline_terms
 from projections.rooms.events import NAME as ROOMS
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.replay import BatchVerifier, PartialReplay, Verdict, VerifiedReplay
+from projections.rooms.replay import BatchVerifier, EventDigest, PartialReplay, Verdict, VerifiedReplay
 
 SLOW_S: Final = 3.0
 """A full replay that takes longer than this mentions --quick."""
@@ -72,6 +72,7 @@ class RebuiltState(NamedTuple):
     help="Show what changed after this event, or from the start of this day, minute or second.",
 )
 @click.option("--quick", is_flag=True, help="Check the rules only in the terms shown and those that overlap them.")
+@click.option("--digest", "prints_digest", is_flag=True, help="Print the event digest instead of the allocations.")
 @add_filter_options
 @output_option(TABLE, JSON, CSV, XLSX)
 def replay(
@@ -79,6 +80,7 @@ def replay(
     at: LogPoint | None,
     since: LogPoint | None,
     quick: bool,
+    prints_digest: bool,
     selected: AllocationFilter,
     output: str,
 ) -> None:
@@ -94,6 +96,9 @@ def replay(
 
     With --quick, verify the whole hash chain, but skip the requests of other terms. That gives no state digest.
 
+    With --digest, print a hash of all events up to --at, without their personal data. Keep it to confirm later that an
+    erasure, restore or upgrade changed no allocation.
+
     Times are in the configured time zone, or this machine's, unless they end in Z or a UTC offset. A time after the end
     of a backup or a copy gets a warning.
 
@@ -104,13 +109,17 @@ def replay(
       aulario replay --dir cluster
       aulario replay /backups/aulario --at "2026-08-03 14:30"
       aulario replay cluster/server-b --since 120 --at 180 -o json
+      aulario replay /backups/aulario --digest --at 180
     """
+    if prints_digest and (since is not None or selected != AllocationFilter(None, None, None, None, False)):
+        raise click.UsageError("--digest covers every event up to --at; omit --since and the filters")
+    event_digest = EventDigest() if prints_digest else None
 
     def replay_and_print() -> Iterator[int]:
         """Replay and print in the child process, which saves sending the whole history to its parent."""
         started_s = time.monotonic()
         history, verified, since_seq, uncommitted, skipped = yield from _replay_and_verify(
-            source, at, since, selected, quick=quick
+            source, at, since, selected, event_digest, quick=quick
         )
         history.zone = initial_zone()
         selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
@@ -130,7 +139,10 @@ def replay(
         if not quick and has_closed_terms and time.monotonic() - started_s > SLOW_S:
             echo("note: --quick is faster, because it checks only the terms that it shows", err=True)
         first_day = selected.first_day_to_show(history, at)
-        if since_seq is None:
+        if event_digest is not None:
+            row = {"seq": history.seq, "event_digest": event_digest.hexdigest()}
+            print_rows([row], list(row), output)
+        elif since_seq is None:
             print_allocations(history, selected, output, first_day, skipped)
         else:
             start = (
@@ -168,6 +180,7 @@ def _replay_and_verify(
     log_point: LogPoint | None,
     since_point: LogPoint | None,
     selected: AllocationFilter,
+    event_digest: EventDigest | None,
     *,
     quick: bool,
 ) -> Generator[int, None, RebuiltState]:
@@ -192,7 +205,7 @@ def _replay_and_verify(
     skipped = {term.number for term in terms if term not in shown}
     if quick:
         checked = PartialReplay(skipped)
-        yield from _apply_chunks(source, end_seq, checked.history, checked.apply)
+        yield from _apply_chunks(source, end_seq, checked.history, checked.apply, event_digest)
         names = ", ".join(printable_text(term.name) for term in shown) or "none"
         scope = f"{len(shown)} of {format_count(len(terms), 'term')} ({names})"
         verified = f"hash chain verified; rules verified in {scope}; no state digest"
@@ -203,7 +216,11 @@ def _replay_and_verify(
     # An open LMDB environment must not cross a fork. Committed events never change, so both processes read the same.
     with closing(SubprocessIterator(source.data_dir, partial(_verify_chunks, source.data_dir, end_seq))) as verdicts:
         yield from _apply_chunks(
-            source, end_seq, replayed.history, lambda batches: replayed.apply_verified(batches, next(verdicts))
+            source,
+            end_seq,
+            replayed.history,
+            lambda batches: replayed.apply_verified(batches, next(verdicts)),
+            event_digest,
         )
     digest, history = short_hash(state_digest(replayed.state).hex(), err=True), replayed.history
     if skipped and not any(selected.select_allocations(history)):  # other terms may explain an empty result
@@ -229,14 +246,21 @@ def _shown_terms(
 
 
 def _apply_chunks(
-    source: LogSource, end_seq: int, history: RequestHistory, apply: Callable[[Sequence[Batch]], BrokenRule | None]
+    source: LogSource,
+    end_seq: int,
+    history: RequestHistory,
+    apply: Callable[[Sequence[Batch]], BrokenRule | None],
+    event_digest: EventDigest | None,
 ) -> Iterator[int]:
-    """Pass the log to `apply`, which updates `history`, and yield the last event of each chunk."""
+    """Pass the log to `apply`, which updates `history`, and to `event_digest`. Yield the last event of each chunk."""
     with open_log_readonly(source.data_dir) as log, progress_reporter("replaying events") as report:
         for batches in group_into_chunks(read_batches_until(log, 1, end_seq)):
             if not history.terms:
                 _require_rooms_log(source, batches)
-            if violation := apply(batches):
+            violation = apply(batches)
+            if violation is None and event_digest is not None:
+                violation = event_digest.apply(batches)
+            if violation:
                 location = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
                 raise OperationError(f"{location}: {violation.rule}: {violation.sentence}", INTEGRITY)
             report(history.seq, end_seq)

@@ -29,7 +29,7 @@ from projections.rooms.personal_data import ACCOUNT, rewrite_event
 from projections.rooms.replay import VerifiedReplay
 from projections.rooms.upcast import record_of
 from tests.replay.generated_history import GeneratedHistory
-from tests.replay.kept_logs import full_history, open_stored_log, stored_log_names
+from tests.replay.kept_logs import event_digest, full_history, open_stored_log, stored_log_names
 from tests.unit.ops.erasure.campus import ANA, JUANA, NAMES, NOTE, ErasureCampus, campus_with_ana, imported
 from tests.unit.rooms.directory.office import grant, hash_of, holder_of
 from tests.unit.rooms.ruled_campus import NEXT_WEEK, OPERATOR, TERM, on, weekly
@@ -46,6 +46,7 @@ def rewrite(batches, order_seq, order):
         (each.epoch, each.last_seq, each.ts_us) for each in batches
     ]
     assert allocations_by_event(RequestHistory.of(new_batches)) == allocations_by_event(RequestHistory.of(batches))
+    assert event_digest(new_batches) == event_digest(batches)
     return new_batches
 
 
