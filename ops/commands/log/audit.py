@@ -67,8 +67,9 @@ def check(
     overlapping dates use at the same time is only a warning, because older releases allowed it.
 
     With --receipts, every receipt must match its event, including its rooms or counts, and every refusal saved without
-    a receipt must appear in a log. A receipt may be beyond the end of one log if another log contains it. Fields that
-    logs do not store are not checked: `copias`, `reason`, `elapsed_ms`, and the `transaction_id` of a term closing.
+    a receipt must appear in a log. A receipt may be beyond the end of one log if another log contains it. A request's
+    times, seats and other requirements are not checked, nor are the fields that logs do not store: `copias`, `reason`,
+    `elapsed_ms`, and the `transaction_id` of a term closing.
 
     If the cluster spans several machines, the local log is compared with the signed checkpoints that the other servers
     have sent, which shows up to which event the logs are equal. A data directory that was copied before its server

@@ -37,6 +37,7 @@ from projections.rooms.audit.client_observations import describe_observation as 
 from projections.rooms.audit.dated_occupancy import DatedOccupancy
 from projections.rooms.audit.term_collisions import collisions_between
 from projections.rooms.audit.term_filter import SKIPPED
+from projections.rooms.directory.events import ErasureOrdered
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
@@ -141,6 +142,8 @@ class RoomsChecker:
         Servers that let new term dates drop a booking halt at these events, so they wrote none of the later ones.
         """
         self._receipt_events: dict[int, _ReceiptEvent] = {}
+        self._last_erasure_seq = 0
+        """The last erasure order that was carried out, or 0. A pending or cancelled order has changed no hash."""
 
     def check_batch(self, batch: Batch) -> list[BrokenRule]:
         """Check the next batch, and return the rules that it breaks. They are also added to `violations`."""
@@ -249,6 +252,8 @@ class RoomsChecker:
                 )
             case events.TermClosed():
                 self._close_term(record, batch)
+            case ErasureOrdered(is_done=True):
+                self._last_erasure_seq = self.seq
 
     def _is_authorized(self, entry: LogEntry, record: events.Record) -> bool:
         if type(record) is events.TermDated and entry.actor == events.SYSTEM_ACTOR:
@@ -620,7 +625,10 @@ class RoomsChecker:
             self._receipt_events[self.seq] = _ReceiptEvent(batch.epoch, batch.hash.hex(), match_key, names)
 
     def check_observation(self, seen: Seen) -> None:
-        """Record a violation unless a result seen by a client matches the logged event's epoch, hash and content."""
+        """Record a violation unless a result seen by a client matches the logged event's contents, epoch and hash.
+
+        The hash is compared last: an erasure changes only the hash, and must not hide a receipt's false contents.
+        """
         self.seq = seen.seq
         event = self._receipt_events.get(seen.seq)
         expected, claim = expected_log_facts(seen), describe_observation(seen)
@@ -630,14 +638,18 @@ class RoomsChecker:
             or event.match_key.whose != expected.whose
         ):
             self._report_violation("receipt", f"{claim}, but the log has no such event there")
-        elif event.hash != seen.hash:
-            self._report_violation("receipt", f"{claim}, but the log has another hash")
-        elif seen.epoch not in (None, event.epoch):
-            self._report_violation("receipt", f"{claim}, but the log has another epoch")
         elif with_current_names(event.match_key.what, event.names) != with_current_names(expected.what, event.names):
             self._report_violation(
                 "receipt", f"{claim} with other {'counts' if isinstance(seen, ObservedTermClose) else 'rooms'}"
             )
+        elif seen.epoch not in (None, event.epoch):
+            self._report_violation("receipt", f"{claim}, but the log has another epoch")
+        elif event.hash != seen.hash:
+            message = f"{claim}, but the log has another hash; the checked contents match"
+            # The log does not record when an order was carried out, so it may also explain a receipt after the order.
+            if self._last_erasure_seq:
+                message += f", and erasure order {self._last_erasure_seq} may explain the hash"
+            self._report_violation("receipt", message)
 
     def _report_violation(self, rule: str, message: str) -> None:
         self.violations.append(BrokenRule(self.seq, rule, message))
