@@ -221,14 +221,16 @@ def _legend(panel: Panel) -> common.VizLegendOptions:
     return legend.calcs(["sum"] if is_bars else ["last", "max"]).sort_by("Total" if is_bars else "Max").sort_desc(True)
 
 
+def _missing_data_mapping(text: str, index: int = 0) -> model.SpecialValueMap:
+    result = model.ValueMappingResult(text=text, color=MISSING, index=index)
+    return model.SpecialValueMap(model.DashboardSpecialValueMapOptions(model.SpecialValueMatch.NULL_AND_NAN, result))
+
+
 def _stat(panel: Panel) -> Any:
     """Build a stat panel. Without the mapping, Grafana would show missing data in the base threshold's color."""
-    missing = model.DashboardSpecialValueMapOptions(
-        model.SpecialValueMatch.NULL_AND_NAN, model.ValueMappingResult(text=panel.no_data, color=MISSING, index=0)
-    )
     builder = (
         _configure(stat.Panel(), panel)
-        .mappings([model.SpecialValueMap(missing)])
+        .mappings([_missing_data_mapping(panel.no_data)])
         .reduce_options(common.ReduceDataOptions().calcs(["last"]).values(False))
         .color_mode(display.BigValueColorMode.BACKGROUND)
         .graph_mode(display.BigValueGraphMode.NONE)
@@ -279,7 +281,10 @@ def _timeline(panel: Panel) -> Any:
     return (
         _configure(statetimeline.Panel(), panel)
         .no_value(panel.no_data)
-        .mappings([model.ValueMap(options=texts)])
+        # Grafana omits the legend in the default color mode, a gradient, and ignores the mappings in threshold mode.
+        .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.FIXED).fixed_color(MISSING))
+        # Without a mapping for gaps, the legend would list the empty panel's text as a state.
+        .mappings([model.ValueMap(options=texts), _missing_data_mapping("no data", len(texts))])
         .merge_values(True)
         .show_value(display.VisibilityMode.AUTO)
         .row_height(0.8)

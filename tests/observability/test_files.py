@@ -160,3 +160,14 @@ def test_server_roles_panel_is_a_state_timeline_that_labels_every_state() -> Non
     timeline = next(panel for panel in panels(cluster) if panel["title"] == "Servers")
     assert timeline["type"] == "state-timeline"
     assert set(timeline["fieldConfig"]["defaults"]["mappings"][0]["options"]) == {"-1", "0", "1", "2"}
+
+
+def test_state_timelines_have_a_legend_that_names_only_states_and_gaps() -> None:
+    timelines = [panel for board in BOARDS for panel in panels(board) if panel["type"] == "state-timeline"]
+    assert timelines
+    for panel in timelines:
+        defaults = panel["fieldConfig"]["defaults"]
+        assert panel["options"]["legend"]["showLegend"], panel["title"]
+        assert defaults["color"]["mode"] == "fixed", panel["title"]
+        _, gaps = defaults["mappings"]
+        assert (gaps["options"]["match"], gaps["options"]["result"]["text"]) == ("null+nan", "no data"), panel["title"]
