@@ -8,6 +8,7 @@
 #   3. the rounded increase(), across a restart or a gap in the scrapes.
 groups:
   - name: aulario-alerts
+    interval: 5s
     rules:
       - alert: NoPrimary
         expr: |

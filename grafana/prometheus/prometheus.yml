@@ -1,11 +1,10 @@
-global:
-  scrape_interval: "5s"
-  evaluation_interval: "5s"
 rule_files:
   - "recording.yml"
   - "alerts.yml"
 scrape_configs:
   - job_name: "aulario-server"
+    scrape_interval: "5s"
+    scrape_timeout: "5s"
     static_configs:
       - targets:
           - "127.0.0.1:9600"
@@ -18,6 +17,8 @@ scrape_configs:
           cluster: "aulario"
           instance: "server-b"
   - job_name: "aulario-witness"
+    scrape_interval: "5s"
+    scrape_timeout: "5s"
     static_configs:
       - targets:
           - "127.0.0.1:9601"
@@ -25,6 +26,8 @@ scrape_configs:
           cluster: "aulario"
           instance: "witness"
   - job_name: "aulario-faculty"
+    scrape_interval: "5s"
+    scrape_timeout: "5s"
     static_configs:
       - targets:
           - "127.0.0.1:9700"
@@ -77,6 +80,8 @@ scrape_configs:
           cluster: "aulario"
           instance: "faculty-10"
   - job_name: "aulario-web"
+    scrape_interval: "5s"
+    scrape_timeout: "5s"
     static_configs:
       - targets:
           - "127.0.0.1:9681"

@@ -6,6 +6,7 @@
 # Gauges are therefore read with `unless on (cluster, instance) up == 0`.
 groups:
   - name: aulario-recording
+    interval: 5s
     rules:
       # Servers that report the primary role; 0 if no server responds.
       - record: cluster:rsm_primaries:sum

@@ -28,22 +28,22 @@ def find_panel(board: str, title: str) -> Mapping[str, Any]:
     return next(panel for panel in panels(GRAFANA / "dashboards" / f"{board}.json") if panel["title"] == title)
 
 
-def step_of(panel, range_s):
+def step_of(panel, range_s, scrape_s=INTERVAL_S):
     exact_s = range_s / panel.get("maxDataPoints", WIDTH_PX * panel["gridPos"]["w"] / 24)
-    return max(INTERVAL_S, next(step for step, larger in pairwise(STEPS_S) if exact_s < (step + larger) / 2))
+    return max(scrape_s, next(step for step, larger in pairwise(STEPS_S) if exact_s < (step + larger) / 2))
 
 
-def query(url, board, title, range_s, ref="A", steps_later=0):
+def query(url, board, title, range_s, ref="A", steps_later=0, scrape_s=INTERVAL_S):
     """Return (labels, values) for each series of a panel's query, for a range that ends now or some steps later."""
     panel = find_panel(board, title)
     target = next(target for target in panel["targets"] if target["refId"] == ref)
-    step_s = step_of(panel, range_s)
+    step_s = step_of(panel, range_s, scrape_s)
     end_s = time.time() + steps_later * step_s
     path, arguments = "query", {"time": end_s}
     if not target["instant"]:
         path = "query_range"
         arguments = {"start": (end_s - range_s) // step_s * step_s, "end": end_s // step_s * step_s, "step": step_s}
-    body = urlencode({"query": interpolate(target["expr"], range_s, step_s), **arguments}).encode()
+    body = urlencode({"query": interpolate(target["expr"], range_s, step_s, scrape_s), **arguments}).encode()
     with urlopen(f"{url}/api/v1/{path}", body, timeout=WITHIN_S) as response:
         results = json.load(response)["data"]["result"]
     return [

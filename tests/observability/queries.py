@@ -76,8 +76,8 @@ def alert_expressions() -> Iterator[Expression]:
         yield Expression(f"alert {name}", _expr(rule))
 
 
-def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300) -> str:
-    """Replace Grafana's variables, with all clusters and terms selected."""
+def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300, scrape_s: int = INTERVAL_S) -> str:
+    """Replace Grafana's variables, with all clusters and terms selected. `scrape_s` is the data source's setting."""
     values = {
         "cluster": ".+",
         "messenger": ".+",
@@ -86,7 +86,7 @@ def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300) -> str:
         "__range_s": range_s,
         "__interval": f"{step_s}s",
         "__interval_ms": step_s * 1_000,
-        "__rate_interval": f"{max(step_s + INTERVAL_S, 4 * INTERVAL_S)}s",
+        "__rate_interval": f"{max(step_s + scrape_s, 4 * scrape_s)}s",
     }
     return re.sub(r"\$(\w+)", lambda match: str(values[match[1]]), expr)
 

@@ -15,6 +15,7 @@ from click.testing import CliRunner
 
 from ops.chat.bootstrap import ensure_chat_directory
 from ops.cli import cli
+from ops.cluster.prometheus.rules import RULE_FILES
 from ops.commands.cluster import prometheus as command
 from ops.commands.cluster.prometheus import INTERVAL_S, grafana_command, prometheus_port
 from ops.config.directory import prepare_cluster
@@ -105,6 +106,40 @@ def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:
     assert len(targets[tmp_path,]) == 5, "servers, witness, faculty and web interface"
     assert len(targets[chat,]) == 3 + 1 + 5 + 2, "servers and witness, binder, stores, both lock services"
     assert targets[tmp_path, "--chat"] == targets[tmp_path,] | targets[chat,]
+
+
+def settings_by_name(path: Path, name_key: str) -> dict[str, dict[str, str]]:
+    """Return the scalar settings of each job or rule group in a Prometheus file."""
+    _, *blocks = path.read_text().replace('"', "").split(f"\n  - {name_key}: ")
+    return {block.split()[0]: dict(re.findall(r"^ {4}(\w+): (.+)", block, re.MULTILINE)) for block in blocks}
+
+
+def assert_intervals_are_stated(config_file: Path, interval: str, timeout: str) -> None:
+    jobs = settings_by_name(config_file, "job_name")
+    assert jobs
+    for name, settings in jobs.items():
+        assert settings == {"scrape_interval": interval, "scrape_timeout": timeout}, name
+    groups = {}
+    for name in RULE_FILES:
+        groups |= settings_by_name(config_file.with_name(name), "name")
+    assert groups == {
+        "aulario-recording": {"interval": interval},
+        "aulario-history": {"interval": "1m"},
+        "aulario-alerts": {"interval": interval},
+    }
+
+
+@pytest.mark.parametrize(("interval_s", "timeout"), [(1, "1s"), (7, "7s"), (INTERVAL_S_MAX, "10s")])
+def test_written_jobs_and_rule_groups_state_their_intervals(tmp_path: Path, interval_s: int, timeout: str) -> None:
+    ensure_chat_directory(prepare_cluster(tmp_path, base_port=30_000, faculties=1, overrides={}), tmp_path)
+    arguments = ["prometheus", "--dir", str(tmp_path), "--chat", "--interval-s", str(interval_s), "--write-only"]
+    written = Path(CliRunner().invoke(cli, arguments).output.strip())
+    assert_intervals_are_stated(written, f"{interval_s}s", timeout)
+
+
+@pytest.mark.parametrize("name", ["prometheus.yml", "compose.yml"])
+def test_shipped_jobs_and_rule_groups_state_their_intervals(name: str) -> None:
+    assert_intervals_are_stated(GRAFANA / "prometheus" / name, "5s", "5s")
 
 
 def scraped(values: Iterable[int]) -> str:

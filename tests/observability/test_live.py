@@ -14,6 +14,7 @@ import subprocess
 import time
 from bisect import bisect_left
 from collections import Counter
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from urllib.request import urlopen
@@ -27,18 +28,22 @@ from nodes.rooms.clients.concurrent_requests import RequestToSend, run_concurren
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
+from ops.cluster.prometheus.rules import RULE_FILES
 from ops.cluster.status_polling import fetch_status
-from ops.commands.cluster.prometheus import is_ready
+from ops.commands.cluster.prometheus import INTERVAL_S, is_ready
 from ops.config.directory import read_process_ids
+from ops.lab.scratch_directory import find_free_base_port
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import (
     BOARDS,
     MESSAGES_BOARD,
+    ask,
     documented_metrics,
     empty,
     exposed_metrics,
     numbers,
     panel_expressions,
+    panels,
     recording_expressions,
     the_value,
     unexplained_label_values,
@@ -59,6 +64,10 @@ PHASES = ("detect", "promote", "first_reply")
 CLASSROOMS, CLASSROOMS_PER_REQUEST = 380, 10
 REQUESTS_PER_FACULTY = 10
 """Before the failover, and again after it: more in total than there are classrooms."""
+
+GRAFANA_DEFAULT_SCRAPE_S = 15
+CRITICAL_ALERT_DELAY_S = 75
+"""More than the `for` duration of any critical alert that a failover could cause."""
 
 
 def test_up_reaches_prometheus_without_the_proxy_of_the_environment(tmp_path):
@@ -100,6 +109,78 @@ def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
         failovers_s = failover_table(url, DAY_S)
         restart_prometheus_without_servers(running)
         check_panels_without_servers(url, running, failovers_s)
+
+
+@pytest.mark.prove
+def test_jobs_and_rules_work_in_a_prometheus_and_grafana_with_default_settings(tmp_path):
+    with (
+        cluster(tmp_path / "c", *OPTIONS, "--chat", pages=True) as running,
+        existing_prometheus(tmp_path, running) as existing_url,
+    ):
+        own_url, killed = running.ready["prometheus"]["url"], running.active()
+        wait_for(lambda: numbers(existing_url, "count(up)") == numbers(own_url, "count(up)"), "every first scrape")
+        rounds = [send_requests(running)]
+        running.kill(killed["pid"])
+        killed_s = time.time()
+        rounds.append(send_requests(running))
+        running.start_process("server", killed["name"])
+        running.wait_ready()
+
+        def keep_cluster_busy():
+            rounds.append(send_requests(running))
+            fetch_status(web_interfaces(running.config)[0].url)
+            return numbers(existing_url, f"timestamp(cluster:rsm_primaries:sum) > {killed_s + CRITICAL_ALERT_DELAY_S}")
+
+        wait_for(keep_cluster_busy, "a rule evaluation late enough for any alert about the failover", 2 * WITHIN_S)
+        own, existing = panels_with_data(own_url, INTERVAL_S), panels_with_data(existing_url, GRAFANA_DEFAULT_SCRAPE_S)
+        assert own - existing == set()
+        assert {"cluster: Latency", "cluster: Last failover took"} <= existing
+        fired = ask(existing_url, 'last_over_time(ALERTS{alertstate="firing", severity="critical"}[1h])')
+        # On a busy machine, requests can really miss the latency objective.
+        true_alerts = {"LatencySLO"} if any(map(misses_latency_objective, rounds)) else set()
+        assert {labels["alertname"] for labels, _ in fired} <= true_alerts
+
+
+def misses_latency_objective(replies):
+    """Return whether the clients' own measurements exceed the threshold of the alert LatencySLO."""
+    return sum(reply.us > 500_000 for reply in replies) > 0.144 * len(replies)
+
+
+@contextmanager
+def existing_prometheus(directory, running):
+    """Run a Prometheus with an empty `global` section and a copy of the cluster's jobs and rules. Yield its URL."""
+    written = aulario("prometheus", "--dir", running.directory, "--chat", "--interval-s", 5, "--write-only")
+    source = Path(written.stdout.strip())
+    for name in RULE_FILES:
+        shutil.copy(source.with_name(name), directory)
+    jobs = source.read_text().partition("scrape_configs:")[2]
+    (directory / "prometheus.yml").write_text(f"global:\nrule_files: {json.dumps(RULE_FILES)}\nscrape_configs:{jobs}")
+    address = f"127.0.0.1:{find_free_base_port()}"
+    command = [
+        "prometheus",
+        "--config.file=prometheus.yml",
+        "--storage.tsdb.path=data",
+        f"--web.listen-address={address}",
+    ]
+    log_path = directory / "prometheus.log"
+    with log_path.open("w") as log, subprocess.Popen(command, cwd=directory, stderr=log) as process:
+        try:
+            wait_for(lambda: "Server is ready" in log_path.read_text(), "a second Prometheus")
+            yield f"http://{address}"
+        finally:
+            process.terminate()
+
+
+def panels_with_data(url, scrape_s):
+    """Return the panels that show a number in the default time range, if the data source has this scrape interval."""
+    titles = set()
+    for board in BOARDS:
+        for panel in panels(board):
+            for target in panel["targets"]:
+                series = query(url, board.stem, panel["title"], RANGES_S[0], target["refId"], scrape_s=scrape_s)
+                if any(not math.isnan(value) for _, values in series for value in values):
+                    titles.add(f"{board.stem}: {panel['title']}")
+    return titles
 
 
 def send_requests(running):

@@ -9,12 +9,12 @@ from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.web_interfaces import web_interfaces
-from ops.cluster.prometheus.rules import RULE_FILES
+from ops.cluster.prometheus.rules import RULE_FILES, SCRAPE_INTERVAL_S
 from ops.cluster.prometheus.yaml_text import Value, render_yaml
 from ops.cluster.status_polling import urls_by_process_name
 
-SCRAPE_INTERVAL_S: Final = 5
-"""Affects only the resolution of graphs: counters and histograms lose nothing between scrapes."""
+SCRAPE_TIMEOUT_S: Final = 10
+"""Prometheus's default. A shorter interval reduces it, because Prometheus rejects a timeout above the interval."""
 
 KINDS: Final = ("server", "witness", "faculty", "web", "binder", "lock", "store")
 """Process kinds; each is a separate Prometheus job."""
@@ -55,21 +55,26 @@ def render_prometheus_yml(
     """Return `prometheus.yml` for one or more clusters. It expects the rule files in the same directory.
 
     Every target has the labels `cluster` and `instance` (the process name). `alertmanager` is host:port, or empty.
+    There is no `global` section, so that the jobs behave the same when they are copied into another Prometheus.
     """
     document: dict[str, Value] = {
-        "global": {"scrape_interval": f"{interval_s}s", "evaluation_interval": f"{interval_s}s"},
         "rule_files": RULE_FILES,
-        "scrape_configs": list(_build_scrape_configs(list_scrape_targets(clusters, web=web))),
+        "scrape_configs": list(_build_scrape_configs(list_scrape_targets(clusters, web=web), interval_s)),
     }
     if alertmanager:
         document["alerting"] = {"alertmanagers": [{"static_configs": [{"targets": [alertmanager]}]}]}
     return render_yaml(document)
 
 
-def _build_scrape_configs(all_targets: Sequence[ScrapeTarget]) -> Iterator[Value]:
+def _build_scrape_configs(all_targets: Sequence[ScrapeTarget], interval_s: int) -> Iterator[Value]:
     for job, targets in groupby(all_targets, attrgetter("job")):
         groups: list[Value] = [
             {"targets": [":".join(map(str, http_address(target.url)))], "labels": {**target.labels}}
             for target in targets
         ]
-        yield {"job_name": job, "static_configs": groups}
+        yield {
+            "job_name": job,
+            "scrape_interval": f"{interval_s}s",
+            "scrape_timeout": f"{min(interval_s, SCRAPE_TIMEOUT_S)}s",
+            "static_configs": groups,
+        }

@@ -13,6 +13,9 @@ GRAFANA_DIRECTORY: Final = Path(ops.__file__).resolve().parents[1] / "grafana"
 
 RULE_FILES: Final = ("recording.yml", "alerts.yml")
 
+SCRAPE_INTERVAL_S: Final = 5
+"""The interval of the jobs and rule groups in grafana/prometheus."""
+
 SCRAPES_MIN: Final = 4
 """Scrapes that every range must span: a rate needs two, and some may fail or be late."""
 
@@ -23,8 +26,12 @@ _UNITS_S: Final = {"s": 1, "m": 60, "h": 3_600}
 
 
 def render_rules_yml(name: str, interval_s: int) -> str:
-    """Return the text of a Prometheus rule file, with each query range covering at least `SCRAPES_MIN` scrapes."""
+    """Return the text of a Prometheus rule file for jobs that are scraped every `interval_s` seconds.
+
+    Groups that run once per scrape get that interval, and each query range covers at least `SCRAPES_MIN` scrapes.
+    """
     text = (GRAFANA_DIRECTORY / "prometheus" / name).read_text(encoding="utf-8")
+    text = text.replace(f" interval: {SCRAPE_INTERVAL_S}s\n", f" interval: {interval_s}s\n")
     return "".join(_widen_query_ranges(rule, SCRAPES_MIN * interval_s) for rule in _RULE_START.split(text))
 
 

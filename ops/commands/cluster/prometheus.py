@@ -145,7 +145,7 @@ def write_configuration(
     type=click.IntRange(1, 60),
     default=INTERVAL_S,
     show_default=True,
-    help="Scrape interval in seconds.",
+    help="Seconds between scrapes, and between evaluations of the rules.",
 )
 @click.option("--chat", is_flag=True, help="Also monitor the cluster's messenger.")
 @click.option("--no-web", is_flag=True, help="Do not monitor the web interfaces.")
