@@ -54,11 +54,16 @@ FIRST_LEVEL_RELEASE: Final = "a17b8bdb"
 SECOND_LEVEL_RELEASE: Final = "79e729be"
 THIRD_LEVEL_RELEASE: Final = "5b08bbe0"
 FOURTH_LEVEL_RELEASE: Final = "39d2fd51"
-RELEASES: Final = (
+FIFTH_LEVEL_RELEASE: Final = "2f7173c0"
+RELEASES_WITH_LEVELS: Final = (
+    FIFTH_LEVEL_RELEASE,
     FOURTH_LEVEL_RELEASE,
     THIRD_LEVEL_RELEASE,
     SECOND_LEVEL_RELEASE,
     FIRST_LEVEL_RELEASE,
+)
+RELEASES: Final = (
+    *RELEASES_WITH_LEVELS,
     LAST_RELEASE,
     RELEASE_WITH_DATES,
     "1183dad",
@@ -121,7 +126,7 @@ def _upgrade(release: str, directory_root: Path, seed: int, servers: int) -> tup
             supervisor.start_auxiliary("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
-        has_levels = release in (FIRST_LEVEL_RELEASE, SECOND_LEVEL_RELEASE, THIRD_LEVEL_RELEASE, FOURTH_LEVEL_RELEASE)
+        has_levels = release in RELEASES_WITH_LEVELS
         # A lighter load keeps the log short, so that the servers compare digests every few seconds.
         rest_ms = 100 if has_levels else 0
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed, rest_ms=rest_ms)
