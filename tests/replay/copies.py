@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from es.log.snapshot import catch_up, restore_copy, state_digest
+from es.log.snapshot import SnapshotUnusable, catch_up, encode_state, restore_copy
 from es.replication.fold import Fold
 from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.directory.state import Directory
@@ -17,6 +17,7 @@ from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.replay import PartialReplay
 from tests.replay.differences import assert_equal
+from tests.replay.snapshot_fields import HISTORY, STATE, assert_same_snapshots
 
 END_OF_TIME_US = 1 << 62
 
@@ -34,8 +35,14 @@ class Copy(NamedTuple):
     def restored(self):
         """Return a new copy, loaded from snapshots of this one."""
         copy = Copy(self.state.fresh(), RequestHistory())
-        restore_copy(self.state, copy.state)
-        restore_copy(self.history, copy.history)
+        for kind, original, fresh in zip((STATE, HISTORY), self, copy, strict=True):
+            try:
+                restore_copy(original, fresh)
+            except SnapshotUnusable:
+                if fresh.seq == original.seq:  # it was loaded, so the error is a difference that it does not locate
+                    bodies = {"a copy": encode_state(original), "its restored snapshot": encode_state(fresh)}
+                    assert_same_snapshots(kind, bodies)
+                raise
         return copy
 
     def caught_up(self, log, seq):
@@ -53,7 +60,7 @@ class Copy(NamedTuple):
 
 
 def assert_agree(copies, probes):
-    """Assert that all copies decide every probe as expected, and have the same digest, expiries and read model."""
+    """Assert that all copies decide every probe as expected, and have the same snapshot, expiries and read model."""
     (first_name, first), *others = copies.items()
     decisions = [probe.decide(first.machine) for probe in probes]
     for probe, decision in zip(probes, decisions, strict=True):
@@ -70,6 +77,7 @@ def assert_agree(copies, probes):
                 assert_equal(f"the decision of {probe.command}", {first_name: decision, name: other_decision})
         for part, value in _summary(copy).items():
             assert_equal(part, {first_name: summary[part], name: value})
+    assert_same_snapshots(STATE, {name: encode_state(copy.state) for name, copy in copies.items()})
 
 
 class QuickReplays:
@@ -105,7 +113,7 @@ def _summary(copy):
         "next deadline": copy.state.next_deadline(),
         "expiries": copy.machine.due(END_OF_TIME_US, 1_000),
     }
-    # Probes only sample the occupancy, and the digest omits whatever a snapshot omits.
+    # Probes only sample the occupancy, and a snapshot omits the indexes.
     for term in copy.machine.inventory.terms.values():
         for name, value in _term_attributes(term).items():
             summary[f"the state's {name} of {term.name}"] = value
@@ -126,9 +134,6 @@ def _summary(copy):
         for name in TermRoomHistory.__slots__:
             summary[f"{name} of {term.name}"] = getattr(term, name)
         summary[f"_catalogs of {term.name}"] = [(seq, each.rows) for seq, each in summary[f"_catalogs of {term.name}"]]
-    # These come last, because a difference in them names no field.
-    summary["occupancy"] = copy.machine.inventory.to_plain()
-    summary["state digest"] = state_digest(copy.state)
     return summary
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import pytest
 
 from es.log import snapshot
-from es.log.snapshot import state_digest
+from es.log.snapshot import encode_state
 from es.replication.fold import Fold
 from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.log_point import SequencePoint
@@ -25,6 +25,7 @@ from projections.rooms.queries.event_log import EventLogReader
 from tests.property.bookings.campus import CATALOG, OPERATOR
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.readers import assert_same_past_answers
+from tests.replay.snapshot_fields import STATE, assert_same_snapshots
 from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.driver import Driver
 
@@ -41,11 +42,11 @@ class Allocation(NamedTuple):
 
 
 class Recording(NamedTuple):
-    """A log, its read model, and the state's digest and allocations after each event, starting at 0."""
+    """A log, its read model, and the state's snapshot and allocations after each event, starting at 0."""
 
     batches: list
     history: RequestHistory
-    digests: list[bytes]
+    snapshots: list[bytes]
     allocations: list[dict[tuple[str, int, str], Allocation]]
 
 
@@ -56,13 +57,13 @@ def recording(seed):
         for _ in range(120):
             operations.step()
     batches, state = operations.campus.batches_after(0), Fold([RoomsMachine(CATALOG)])
-    digests, allocations = [state_digest(state)], [{}]
+    snapshots, allocations = [encode_state(state)], [{}]
     for batch in batches:
         for entry in batch.entries:
             state.evolve(entry, batch.ts_us)
-            digests.append(state_digest(state))
+            snapshots.append(encode_state(state))
             allocations.append(dict(allocations_in(state.machines[NAME].inventory)))
-    return Recording(batches, operations.campus.history, digests, allocations)
+    return Recording(batches, operations.campus.history, snapshots, allocations)
 
 
 def allocations_in(inventory):
@@ -99,7 +100,8 @@ def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_p
         with open_log_readonly(data_dir) as log:
             for batch in read_batches_until(log, 1, seq):
                 state.apply(batch)
-        assert (state.seq, state_digest(state)) == (seq, recording.digests[seq])
+        assert state.seq == seq
+        assert_same_snapshots(STATE, {f"event {seq}": recording.snapshots[seq], "a replay": encode_state(state)})
         history = replay_committed_events(data_dir, RequestHistory(), at=SequencePoint(seq))
         assert history.seq == seq
         assert current_rooms(history) == {key: each.rooms for key, each in recording.allocations[seq].items()}

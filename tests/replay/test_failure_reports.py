@@ -10,9 +10,16 @@ import sys
 
 import pytest
 
+from es.log.snapshot import encode_state
 from es.machine import Refused
+from projections.rooms.commands import OpenTerm
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.requirements import Requirements
+from tests.property.bookings.campus import CATALOG, OPERATOR
+from tests.replay.bulk_history import BulkHistory
+from tests.replay.copies import Copy, assert_agree
 from tests.replay.differences import assert_equal
+from tests.replay.snapshot_fields import HISTORY, assert_same_snapshots
 from tests.unit.ops.command import REPOSITORY
 from tests.waiting import WITHIN_S
 
@@ -67,6 +74,43 @@ def test_difference_is_narrowed_to_its_first_field(left, right, lines):
     with pytest.raises(AssertionError, match="one and three differ in the state") as raised:
         assert_equal("the state", {"one": left, "two": left, "three": right})
     assert [line.partition(": ")[2] for line in str(raised.value).splitlines()[1:]] == lines
+
+
+@pytest.fixture(scope="module")
+def replay():
+    history = BulkHistory()
+    list(history.steps())
+    history.campus.send(OpenTerm("next", "next", CATALOG.rooms, OPERATOR))
+    return Copy(history.campus.replay.state, history.campus.history)
+
+
+def test_copies_that_differ_only_in_their_snapshots_are_reported_by_field(replay):
+    damaged = replay.restored()
+    damaged.machine.inventory.terms["next"].is_listed = 1  # equal to True, but stored differently
+    with pytest.raises(AssertionError, match=re.escape("first difference: ['terms'][0]['is_listed']")):
+        assert_agree({"a replay": replay, "a snapshot": damaged}, [])
+
+
+@pytest.mark.parametrize("field", ["revoked_keys", "earlier_time_zones"])
+def test_field_that_a_restore_loses_is_reported_by_name(replay, monkeypatch, field):
+    from_plain = Directory.from_plain
+
+    def without_field(plain):
+        directory = from_plain(plain)
+        getattr(directory, field).clear()
+        return directory
+
+    monkeypatch.setattr(Directory, "from_plain", without_field)
+    with pytest.raises(AssertionError, match=re.escape(f"first difference: ['directory']['{field}'][0]")):
+        replay.restored()
+
+
+@pytest.mark.parametrize(("group", "field"), [("later_fields", "dismissed"), ("tables", "programs")])
+def test_read_models_snapshots_are_reported_by_field(replay, group, field):
+    damaged = replay.restored().history
+    getattr(damaged, field).popitem()
+    with pytest.raises(AssertionError, match=re.escape(f"first difference: ['{group}']['{field}']")):
+        assert_same_snapshots(HISTORY, {"one": encode_state(replay.history), "two": encode_state(damaged)})
 
 
 @pytest.mark.slow

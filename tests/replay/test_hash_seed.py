@@ -8,7 +8,6 @@ import subprocess
 import sys
 import traceback
 
-import msgpack
 import pytest
 
 from es.log.snapshot import encode_state
@@ -18,6 +17,7 @@ from tests.replay.bulk_history import BulkHistory
 from tests.replay.coverage import CONSTANTS, Coverage, largest_collections, named_record
 from tests.replay.differences import assert_equal
 from tests.replay.generated_history import GeneratedHistory
+from tests.replay.snapshot_fields import HISTORY, STATE, assert_same_snapshots
 from tests.waiting import WITHIN_S
 
 STEPS, STEPS_BETWEEN_SNAPSHOTS = 120, 10
@@ -44,17 +44,10 @@ def record_history(name):
                         stored[f"the local time of event {seq}"] = campus.history.moment(seq)
                 stored[f"the stored form of the batch up to event {seq}"] = batch.entries, batch.hash
             if is_bulk or number % STEPS_BETWEEN_SNAPSHOTS == 0:
-                stored["the state's snapshot"] = encode_state(campus.replay.state)
-                stored["the read model's snapshot"] = encode_state(campus.history)
+                stored[STATE] = encode_state(campus.replay.state)
+                stored[HISTORY] = encode_state(campus.history)
             yield history.log[operation_count:], stored
             operation_count = len(history.log)
-
-
-def with_decoded_snapshot(value):
-    """Precede a snapshot's bytes with its contents, which show where it differs."""
-    if not isinstance(value, bytes):
-        return value
-    return {"contents": msgpack.unpackb(value, object_pairs_hook=list, strict_map_key=False), "bytes": value}
 
 
 def record_in_new_process(histories, **environ):
@@ -96,12 +89,11 @@ def assert_same_recordings(recordings, history):
         for (operations, stored), (_, other) in zip(first[history], second[history], strict=True):
             log += operations
             for part in stored | other:
-                if stored.get(part) != other.get(part):
-                    left, right = with_decoded_snapshot(stored.get(part)), with_decoded_snapshot(other.get(part))
-                    assert_equal(part, {first_name: left, second_name: right})
+                assert_same = assert_same_snapshots if part in (STATE, HISTORY) else assert_equal
+                assert_same(part, {first_name: stored.get(part), second_name: other.get(part)})
 
 
-def test_bulk_history_has_several_members_in_every_collection_of_every_event():
+def test_bulk_history_has_several_members_in_every_collection_of_every_command_and_event():
     history, coverage = BulkHistory(), Coverage()
     with reporting_operations(BULK, history.log):
         list(history.steps())
