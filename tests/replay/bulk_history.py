@@ -1,4 +1,4 @@
-"""A fixed history in which each collection in an event has many members, and single commands log many events.
+"""A fixed history in which each collection in a command or event has many members, and single commands log many events.
 
 Random histories mostly change one thing at a time, and a set with one member has only one order.
 """
@@ -8,15 +8,17 @@ from __future__ import annotations
 from datetime import date, timedelta
 
 from projections.rooms import commands
-from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
+from projections.rooms.commands import Amendment, Change, PlacementChange, RoomPeriod
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL
+from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
 from projections.rooms.domain.attribution import PROXY, Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from projections.rooms.domain.term_rules import EVERYONE, REQUESTER_ROLE
+from projections.rooms.queries.undo import inverse_of
 from tests.property.bookings.campus import OPERATOR, Campus, to_hours, to_weeks
 from tests.unit.rooms.directory.office import grant
 
@@ -41,6 +43,7 @@ LABELS, ACCOUNTS, CLASSES = names("label{}"), names("person{}@example.edu"), nam
 FACULTIES = tuple(OwningFaculty(number + 1, f"F{number + 1}") for number in MEMBERS)
 HOURS = to_hours([(weekday, 480, 600) for weekday in MEMBERS])
 PERIODS = tuple(Period(to_hours([(weekday, 480, 600)]), to_weeks([weekday + 2])) for weekday in MEMBERS)
+ASSIGNMENTS = tuple((account, *period) for account, period in zip(ACCOUNTS, PERIODS, strict=True))
 DATES = tuple((day(2, weekday), 720, 780) for weekday in MEMBERS)
 
 
@@ -53,7 +56,8 @@ class BulkHistory:
 
     def steps(self):
         """Send each command, and yield after it."""
-        for part in (self._directory, self._term, self._bookings, self._corrections, self._pending_requests):
+        parts = self._directory, self._term, self._bookings, self._corrections, self._exam, self._pending_requests
+        for part in parts:
             for command in part():
                 self.log.append(str(command))
                 answer, seq = self.campus.send(command)
@@ -89,6 +93,10 @@ class BulkHistory:
             ),
             events.MailPositionSaved("cluster", "a", 1, 1, 2, deferred=ACCOUNTS),
         ]
+        # More headers than a faculty may keep, both with answers and with only a table.
+        for number in range(HEADERS_PER_FACULTY_MAX + 1):
+            table = events.ImportAnswersSaved(f"table {number}", (1,), titles=("Course",), tables=(((0, "program"),),))
+            changes += table, events.ImportAnswersSaved(f"answers {number}", (1,), "program")
         return map(self._directory_change, changes)
 
     def _term(self):
@@ -96,7 +104,7 @@ class BulkHistory:
             return tuple(Room(name, "classroom", name[0], self._seats, LABELS, **fields) for name in names(pattern))
 
         rooms = (
-            *(room for building in "ABCDE" for room in classrooms(building + "{}")),
+            *(room for building in "ABCDEFG" for room in classrooms(building + "{}")),
             *(room._replace(kind="lab") for room in classrooms("L{}")),
             *classrooms("K{}", kept_for=FACULTIES),
             Room("Hall", "classroom", "E", 240, parts=names("E{}")),
@@ -104,6 +112,9 @@ class BulkHistory:
         yield commands.OpenTerm("open", TERM, rooms + classrooms("R{}") + classrooms("X{}"), OPERATOR)
         pauses = tuple((day(12, weekday), day(12, weekday), f"Holiday {weekday}") for weekday in MEMBERS)
         yield commands.SetTermDates("dates", TERM, OPERATOR, day(1), day(self._weeks), pauses)
+        mistaken = tuple((day(13, weekday), day(13, weekday), "Mistake") for weekday in MEMBERS)
+        yield commands.SetTermDates("add breaks", TERM, OPERATOR, pauses=mistaken)
+        yield commands.SetTermDates("drop breaks", TERM, OPERATOR, drops=tuple(first for first, _, _ in mistaken))
         yield commands.SetTermRules(
             "rules",
             TERM,
@@ -127,7 +138,7 @@ class BulkHistory:
             details=named_texts("detail {}"),
             origin=named_texts("cell {}"),
             accounts=ACCOUNTS,
-            assignments=tuple((account, *period) for account, period in zip(ACCOUNTS, PERIODS, strict=True)),
+            assignments=ASSIGNMENTS,
             first=day(1, 2),
         )
         dated = Requirements(dates=DATES)
@@ -159,13 +170,45 @@ class BulkHistory:
         yield self._correction(changes=moves("B", hours=HOURS[:-2], weeks=to_weeks([10])))
         yield self._correction(closes=names("A{}"), changes=moves(None), at=PERIODS)
         yield self._correction(reopens=names("A{}"))
+        yield commands.Correct("close", TERM, OPERATOR, "test", closes=names("G{}"))
+        yield commands.Correct("reopen", TERM, OPERATOR, "test", reopens=names("G{}"))
         yield self._correction(closures=tuple(RoomPeriod(room, True, HOURS) for room in names("L{}")))
+        yield self._correction(reopens=names("L{}"), at=(Period(HOURS, to_weeks([2])),))
         yield amend({}, details=named_texts("new {}"), origin=named_texts("new {}"), needs=LABELS[1:], name="New")
         yield amend({"since": day(3)}, accounts=names("substitute{}@example.edu"))
         yield amend({"first": day(9), "last": day(9, 6)}, cancels=True)
         yield amend({"first": day(2), "last": day(2, 6)}, dates=DATES)
         for number in MEMBERS:
             yield amend({"since": day(number + 3)}, seats=10 + number)
+        yield amend({"since": day(2)}, seats=9, hours=to_hours([(weekday, 480, 570) for weekday in MEMBERS]))
+        yield inverse_of(self.campus.history, self.campus.history.seq, "undo", OPERATOR, "test")
+        yield amend({"first": day(9), "last": day(9, 6)}, restores=tuple((day(9, each), 480, 600) for each in MEMBERS))
+        yield inverse_of(self.campus.history, self.campus.history.seq, "undo again", OPERATOR, "test")
+        yield amend({}, accounts=ACCOUNTS, assignments=ASSIGNMENTS)
+
+    def _exam(self):
+        """Book an exam in planned rooms, and make the primary replace them after a closure and after releases."""
+
+        def replace_rooms(destination):
+            exam = self.campus.booking("exam")
+            rooms = (exam.catalog.ids[placement.room] for placement in exam.placements)
+            return tuple(Change(1, "exam", room, destination) for room in rooms)
+
+        def reschedule(weekday):
+            return self._correction(amendments=(Amendment(1, "exam", dates=((day(13, weekday), 840, 960),)),))
+
+        first, *others = names("F{}")
+        details = ("headcount", str(len(MEMBERS) * self._seats)), ("title", "Final exam")
+        requirements = Requirements(details=details, dates=((day(13), 840, 960),))
+        request = self._request("exam", requirements, planned=first, also_planned=tuple(others), planned_only=True)
+        yield request._replace(program_id=0, program=EVENTS_PROGRAM, by_name=True, classrooms=len(MEMBERS))
+        yield commands.Correct("displace", TERM, OPERATOR, "test", closes=names("F{}"), changes=replace_rooms(None))
+        yield self._correction(reopens=names("F{}"))
+        yield reschedule(1)
+        yield self._correction(changes=replace_rooms("")[:1])
+        yield self._correction(changes=(PlacementChange(1, "exam", "", None),))
+        yield self._correction(changes=replace_rooms(""))
+        yield reschedule(2)
 
     def _pending_requests(self):
         """End several requests at once, in each way that there is."""

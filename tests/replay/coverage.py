@@ -1,26 +1,32 @@
-"""What the generated histories must contain: every event version, amendment and failure, and no constant value."""
+"""The generated histories must contain every command, event version and failure, and no constant field."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping
-from typing import get_type_hints
+from typing import get_args, get_type_hints
 
 from projections.rooms import events
-from projections.rooms.commands import Amendment
+from projections.rooms.commands import Amendment, Command
+from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX
 from projections.rooms.event_encoding import VERSIONS, Stamp, attribution_of, fields_version, stamp_of
+from projections.rooms.policies.base import PLANNED
 from projections.rooms.state import outcomes
 from projections.rooms.upcast import record_of
 from tests.property.bookings import histories, lifecycles
-from tests.replay import generated_history
+from tests.replay import exam_operations, generated_history
 
 AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
 _AMENDED_FIELDS = "cancelled", "earlier_seats", "series"
+_COMMAND_TYPES = *get_args(Command), *get_args(DirectoryChange)
+_PLANNED_EXAM = "an exam in its planned rooms"
 REQUIRED = {
+    *(f"command {kind.__name__}" for kind in _COMMAND_TYPES),
+    _PLANNED_EXAM,
     *(kind for kind in histories.WEIGHTS if kind.startswith("amend")),
     *lifecycles.WEIGHTS,
     *generated_history.WEIGHTS,
@@ -36,7 +42,11 @@ CONSTANTS = {
         (f"{event}: Requirements.{name}" for event in ("Reserved", "Denied") for name in _AMENDED_FIELDS),
         "only an amendment sets it",
     ),
-    "Denied: Requirements.name": "a requester's request is refused without an event",
+    **dict.fromkeys(
+        (f"command: Requirements.{name}" for name in (*_AMENDED_FIELDS, "schedule", "name")),
+        "a request's message has no such field",
+    ),
+    "command: TimeZoneChosen.previous": "the primary sets it",
     "stamp: Attribution.role": "it is logged only as the actor",
     "history: Attribution.role": "it is logged only as the actor",
     "history: RequestHistory.zone": "a snapshot omits it",
@@ -51,22 +61,27 @@ _COLLECTIONS = tuple, list, set, frozenset
 
 
 class Coverage:
-    """Collects the operations, events and saved states of histories."""
+    """Collects the operations, logged commands, events and saved states of histories."""
 
     def __init__(self):
         self.occurrences = Counter()
         self.samples = defaultdict(list)
 
     def add_history(self, operations):
-        campus = operations.campus
         self.occurrences += operations.succeeded
-        self.add_log(campus)
-        for command in (*operations.commands, *(exchange.command for exchange in campus.exchanges)):
+        self.add_log(operations.campus)
+        self._add_commands(operations.commands)
+
+    def _add_commands(self, commands):
+        for command in commands:
+            self.samples["command"].append(command)
+            self.occurrences[f"command {type(getattr(command, 'change', command)).__name__}"] += 1
             for amendment in getattr(command, "amendments", ()):
                 fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
                 self.occurrences.update(f"amendment of {field}" for field in fields)
 
     def add_log(self, campus):
+        self._add_commands(exchange.command for exchange in campus.exchanges)
         for batch in campus.batches_after(0):
             for entry in batch.entries:
                 self.occurrences[f"{entry.type} {fields_version(entry.version)}"] += 1
@@ -76,7 +91,10 @@ class Coverage:
                     self.occurrences[f"epoch after {entry.body[2]}"] += 1
 
     def _add_event(self, entry):
-        self.samples[entry.type].append(named_record(entry))
+        record = named_record(entry)
+        self.samples[entry.type].append(record)
+        if entry.type == "Reserved" and _is_planned_exam(record):
+            self.occurrences[_PLANNED_EXAM] += 1
         self.samples["stamp"].append((stamp_of(entry) or Stamp())._replace(attribution=attribution_of(entry)))
 
     def add_restored(self, copy):
@@ -88,6 +106,11 @@ class Coverage:
             for key, packed in state.sessions.items_in(term.number):
                 outcome = (outcomes.unpack_admin_outcome if key.startswith(ACT_KEY_PREFIX) else outcomes.unpack)(packed)
                 self.samples["state"].append(outcome)
+
+
+def _is_planned_exam(reserved):
+    has_enough_rooms = len(reserved.classrooms + reserved.labs + reserved.mobile) >= exam_operations.ROOMS_MIN
+    return has_enough_rooms and reserved.policy == PLANNED and bool((reserved.extra or ANY).headcount)
 
 
 def named_record(entry):
@@ -107,13 +130,16 @@ def named_record(entry):
 
 
 def largest_collections(coverage):
-    """Return the most members that each collection in an event ever had."""
+    """Return the most members that each collection in a command or an event ever had."""
     sizes = Counter()
-    for name, record_type in events.TYPES.items():
-        # The declarations reveal a collection that is always None, or whose event never occurs.
-        for field, annotation in get_type_hints(record_type).items():
-            if "tuple[" in str(annotation):
-                sizes[f"{name}: {name}.{field}"] = 0
+    types_by_source = {name: [record_type] for name, record_type in events.TYPES.items()}
+    types_by_source["command"] = [*_COMMAND_TYPES, Amendment]
+    for name, record_types in types_by_source.items():
+        # The declarations reveal a collection that is always None, or whose command or event never occurs.
+        for record_type in record_types:
+            for field, annotation in get_type_hints(record_type).items():
+                if "tuple[" in str(annotation):
+                    sizes[f"{name}: {record_type.__name__}.{field}"] = 0
         for instance in _instances_in(coverage.samples[name], set()):
             values = instance._asdict()
             if isinstance(instance, events.Amended):
@@ -130,11 +156,11 @@ def largest_collections(coverage):
 
 
 def constant_fields(coverages):
-    """Return the fields of events and saved states that have the same value in all histories."""
-    values_by_field, seen_ids = defaultdict(list), set()
+    """Return the fields of commands, events and saved states that have the same value in all histories."""
+    values_by_field, seen_ids = defaultdict(list), defaultdict(set)
     for coverage in coverages:
         for source, samples in coverage.samples.items():
-            for instance in _instances_in(samples, seen_ids):
+            for instance in _instances_in(samples, seen_ids[source]):
                 for name in _field_names(instance):
                     values_by_field[f"{source}: {type(instance).__name__}.{name}"].append(getattr(instance, name))
     return {part for field, values in values_by_field.items() for part in _constant_parts(field, values)}

@@ -5,7 +5,8 @@ from __future__ import annotations
 from projections.rooms.directory import events
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.format_levels import NEWEST_LEVEL, TABLES_LEVEL
-from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, Grant, grant_id_of
+from projections.rooms.directory.grants import FEED, LINK, PERSON, TOKEN, VISITOR_ROLE, Grant, grant_id_of
+from projections.rooms.directory.import_answers import ROOM_LISTS
 from projections.rooms.domain.attribution import COMMAND, CONSOLE, OIDC, PROXY, Attribution
 from projections.rooms.domain.term_rules import REQUESTER_ROLE
 from tests.property.bookings.operations import NotApplicable
@@ -87,6 +88,8 @@ class DirectoryOperations(RandomCommands):
 
     def create_token(self):
         token = self._grant(TOKEN)
+        if self._happens(0.15):
+            token = token._replace(scope=((VISITOR_ROLE, ""),))
         return self._command(events.GrantCreated(token._replace(name=self._choice([token.name, self._text("sis")]))))
 
     def create_feed(self):
@@ -119,7 +122,7 @@ class DirectoryOperations(RandomCommands):
     def start_import(self):
         term, digest = self._choice(["2031-1", "2031-2"]), self._choice(["", self._hash()])
         start = events.ImportStarted(self._campus.new_id(), term, self._some(FACULTIES), digest)
-        return self._command(start._replace(file_sha256=digest[::-1]))
+        return self._command(start._replace(file_sha256=self._choice(["", self._hash()])))
 
     def save_answers(self):
         header, columns = self._choice(["header 1", "header 2"]), self._choice(["", "program,-", "-,program,seats"])
@@ -127,12 +130,13 @@ class DirectoryOperations(RandomCommands):
             (column, self._text("value"), self._choice(["lab", "skip", ""]))
             for column in self._some(["Type", "Mode", "Status"], 0, 2)
         )
-        answers = events.ImportAnswersSaved(header, tuple(sorted(self._some(FACULTIES))), columns, meanings)
+        faculty_ids = (ROOM_LISTS,) if self._happens(0.15) else tuple(sorted(self._some(FACULTIES)))
+        answers = events.ImportAnswersSaved(header, faculty_ids, columns, meanings)
         if self._happens(0.5):
             answers = answers._replace(
                 titles=(self._text("Course"), self._text("Type")), lists_exams=self._happens(0.5)
             )
-            if self._history.directory.format_level >= TABLES_LEVEL and columns:
+            if self._history.directory.format_level >= TABLES_LEVEL and self._happens(0.6):
                 tables = ((0, "program"), (1, "status")), ((1, "program"), (0, "group")), ((0, "code"),)
                 answers = answers._replace(tables=tables[len(meanings) :])
         return self._command(answers)

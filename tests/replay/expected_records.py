@@ -10,6 +10,7 @@ from collections import Counter
 
 from projections.rooms.directory import events
 from projections.rooms.directory.grants import LINK, TOKEN, Grant
+from projections.rooms.directory.import_answers import HEADERS_PER_FACULTY_MAX
 from projections.rooms.directory.people import Person
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.term_rules import TermRules
@@ -63,8 +64,9 @@ class ExpectedDirectory:
                     if scope in self.latest_imports:
                         self.superseded_imports[self.latest_imports[scope]] = None
                     self.latest_imports[scope] = import_id
-            case events.ImportAnswersSaved(header, faculty_ids):
-                self.import_answers |= {(header, faculty_id): record[2:] for faculty_id in faculty_ids}
+            case events.ImportAnswersSaved():
+                for faculty_id in record.faculty_ids:
+                    self._save_answers(record, faculty_id)
             case events.MailPositionSaved():
                 self.mail_position, self.mail_lease_end_us = record, now_us + record.lease_ms * 1_000
             case events.ProgramAliased(faculty_id, alias, program_id):
@@ -88,6 +90,19 @@ class ExpectedDirectory:
                     self._change_person(account, 1, subject_hash="")
             case _:
                 raise AssertionError(f"the model lacks {record}; add it")
+
+    def _save_answers(self, record, faculty_id):
+        self.import_answers.pop((record.header, faculty_id), None)
+        if record.columns or record.meanings or record.tables:
+            self.import_answers[record.header, faculty_id] = record[2:]
+        # Headers with answers and headers with only tables have separate limits.
+        keys_by_kind = {True: [], False: []}
+        for key, (columns, meanings, *_) in self.import_answers.items():
+            if key[1] == faculty_id:
+                keys_by_kind[bool(columns or meanings)].append(key)
+        for keys in keys_by_kind.values():
+            for key in keys[:-HEADERS_PER_FACULTY_MAX]:
+                del self.import_answers[key]
 
     def _revoke(self, grant_ids, reason):
         self.revoked |= dict.fromkeys(grant_ids, reason)
@@ -120,9 +135,6 @@ class ExpectedDirectory:
             (record.header, faculty_id): record[2:]
             for record in directory.import_answers
             for faculty_id in record.faculty_ids
-        }
-        expected["import_answers"] = {
-            key: answers for key, answers in self.import_answers.items() if any(answers[:2] + answers[4:])
         }
         expected["grant_counts"] = Counter(grant.kind for grant in self.grants.values())
         assert_equal("the directory", {"a replay": actual, "the model": expected})

@@ -10,10 +10,10 @@ from projections.rooms.domain.moment import Moment
 from tests.property.bookings.campus import Campus
 from tests.property.bookings.histories import MixedHistory
 from tests.property.bookings.operations import NotApplicable
-from tests.replay import directory_operations, ruled_operations
+from tests.replay import directory_operations, exam_operations, ruled_operations
 from tests.replay.probes import Probe
 
-WEIGHTS = directory_operations.WEIGHTS | ruled_operations.WEIGHTS
+WEIGHTS = directory_operations.WEIGHTS | ruled_operations.WEIGHTS | exam_operations.WEIGHTS
 
 
 class GeneratedHistory(MixedHistory):
@@ -28,10 +28,11 @@ class GeneratedHistory(MixedHistory):
         for generator, kinds in (
             (directory_operations.DirectoryOperations(self._random, self.campus), directory_operations.WEIGHTS),
             (ruled_operations.RuledOperations(self._random, self.campus), ruled_operations.WEIGHTS),
+            (exam_operations.ExamOperations(self._random, self.campus), exam_operations.WEIGHTS),
         ):
             self._methods |= {kind: getattr(generator, kind) for kind in kinds}
         self.commands = []
-        """The logged commands of these two generators."""
+        """The logged commands of these generators."""
 
     def step(self):
         for _ in range(self._random.randint(0, 4) if self.campus.history.directory.is_active else 0):

@@ -60,7 +60,7 @@ def _past_answers(history, seq):
         yield f"meetings of booking {number}", booking_of(history, number, seq)._replace(catalog=None)
         yield f"times of booking {number}", schedule_of(history, number, seq).when
         for name in BOOKING_PROPERTIES:
-            yield f"{name} of booking {number}", getattr(booking, name)
+            yield f"{name} of booking {number}", _property(booking, name)
 
 
 def _answers(history):
@@ -87,7 +87,13 @@ def _answers(history):
         yield f"timetable of {term}", weekly_timetable(history, term)
         yield f"allocations of {term}", list(AllocationHistory(history).allocations_in(term))
         for booking in history.bookings(term):
-            yield f"booking {booking.number}", {name: getattr(booking, name) for name in BOOKING_PROPERTIES}
+            yield f"booking {booking.number}", {name: _property(booking, name) for name in BOOKING_PROPERTIES}
+
+
+def _property(booking, name):
+    value = getattr(booking, name)
+    # Bookings compare by identity. Each is a view of one request at one event.
+    return [(each.number, each.seq) for each in value] if name == "replaced_bookings" else value
 
 
 def _numbers(bookings):

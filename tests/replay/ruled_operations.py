@@ -12,8 +12,9 @@ from uuid import UUID
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Reserve, RoomPeriod
 from projections.rooms.domain.catalog import OwningFaculty, Room
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Period
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_rules import EVERYONE, OPEN_TO, REQUESTER_ROLE
 from projections.rooms.events import faculty_actor
 from tests.property.bookings.campus import to_hours, to_weeks
@@ -24,7 +25,8 @@ WEIGHTS = {
     "open_ruled_term": 3, "date_ruled_term": 8, "set_rules": 5, "open_to_everyone": 5, "close_ruled_term": 0.3,
     "book_class": 16, "ask_for_room": 9, "answer_request": 4, "amend_class": 5, "cancel_class": 2, "move_class": 4,
     "restore_class": 2, "close_ruled_room": 2, "release_class": 4, "reinstate_class": 5, "dismiss_class": 2,
-    "relist_ruled_term": 1, "propose_class": 3,
+    "relist_ruled_term": 1, "propose_class": 3, "raise_ruled_alert": 0.5, "book_whole_days": 3,
+    "ask_without_approval": 4, "assign_instructors": 4, "overbook_undated_term": 10, "reopen_ruled_rooms": 2,
 }  # fmt: skip
 FIRST_MONDAY = date(2031, 3, 3)
 WEEKS = 6
@@ -43,6 +45,8 @@ class RuledOperations(RandomCommands):
             parts = tuple(Room(name, "classroom", "East", 15) for name in sorted(self._some("WXYZ", 2, 2)))
             names = tuple(part.id for part in parts)
             rooms += (*parts, Room("+".join(names), "classroom", "East", 30, parts=names))
+        if self._happens(0.6):  # enough for an exam to move
+            rooms += tuple(self._new_room(f"E{number}") for number in range(5))
         return self._operator_command(commands.OpenTerm, PREFIX + self._campus.new_id(), rooms=rooms)
 
     def date_ruled_term(self):
@@ -63,7 +67,8 @@ class RuledOperations(RandomCommands):
             renamed = ((room.id, f"R {self._campus.new_id()}"),)
             rooms.append(room._replace(id=renamed[0][1]))
         rooms.remove(room)
-        return self._operator_command(commands.OpenTerm, term, rooms=tuple(rooms), renamed=renamed)
+        command = self._operator_command(commands.OpenTerm, term, rooms=tuple(rooms), renamed=renamed)
+        return command._replace(keeps_allocations=self._happens(0.5))
 
     def set_rules(self):
         term = self._pick(self._terms())
@@ -93,8 +98,14 @@ class RuledOperations(RandomCommands):
         sender = self._sender(self._choice(OPERATORS))
         return commands.CloseTerm(self._dated_term(), sender.role, sender)
 
+    def raise_ruled_alert(self):
+        return commands.RaiseAlert(self._text("ALERT"), self._pick(self._terms()))
+
     def book_class(self):
-        term, faculty_id = self._pick(self._terms()), self._choice(FACULTIES)
+        return self._class_request(self._pick(self._terms()))
+
+    def _class_request(self, term):
+        faculty_id = self._choice(FACULTIES)
         room, sender = self._choice(self._rooms(term)), self._staff(faculty_id)
         program_id, is_lab = self._random.randint(1, 6), self._happens(0.3)
         request = Reserve(
@@ -113,7 +124,11 @@ class RuledOperations(RandomCommands):
             hold_ms=self._choice([None, 2_000, 300_000]),
             attribution=sender,
             by_name=self._happens(0.3),
+            checks=self._happens(0.2),
         )
+        # Any other current term would take the request to the booking model, which does not expect it.
+        if self._history.directory.current_term in (None, *self._terms()):
+            request = request._replace(default_term=self._happens(0.4))
         if sender.role in OPERATORS and self._happens(0.3):
             too_many = request.fit._replace(seats=room.seats + 1, needs=())
             request = request._replace(**_one_room(room), fit=too_many, planned_only=True, over_capacity=True)
@@ -125,12 +140,34 @@ class RuledOperations(RandomCommands):
         building = self._choice(self._rooms(request.term)).building
         return request._replace(fit=request.fit._replace(needs=(building,)), accept=False, hold_ms=300_000)
 
+    def book_whole_days(self):
+        """Ask for a room all week, which the primary limits to the remaining days of a term whose past is locked."""
+        term = self._pick(term for term in self._terms() if (rules := self._history.rules(term)) and rules.lock_past)
+        faculty_id = self._choice(FACULTIES)
+        sender = self._sender(faculty_actor(faculty_id))
+        request = Reserve(self._new_id(), faculty_id, f"F{faculty_id}", 7, "Course 7", term, 1, 0)
+        return request._replace(accept=True, attribution=sender)
+
+    def overbook_undated_term(self):
+        """Get a denial before the term has dates, which it usually gets within a few operations."""
+        request = self._class_request(self._pick(term for term in self._terms() if not self._campus.calendar(term)))
+        return request._replace(classrooms=20, partial=False, planned_only=False, over_capacity=False)
+
     def ask_for_room(self):
-        term = self._pick(filter(self._is_open_to_everyone, filter(self._campus.calendar, self._terms())))
+        term = self._term_for_requesters()
         room = self._pick(filter(self._history.rules(term).may_request, self._rooms(term)))
+        return self._room_request(term, room, self._dates())
+
+    def ask_without_approval(self):
+        term = self._term_for_requesters()
+        rules = self._history.rules(term)
+        room = self._pick(room for room in self._rooms(term) if not rules.needs_approval(room, meeting_count=1))
+        return self._room_request(term, room, self._dates()[-1:])
+
+    def _room_request(self, term, room, dates):
         faculty_id = self._choice(FACULTIES)
         request = Reserve(self._new_id(), faculty_id, f"F{faculty_id}", 0, self._text("Talk"), term, 0, 0)
-        requirements = Requirements(self._choice([0, 10]), dates=self._dates())
+        requirements = Requirements(self._choice([0, 10]), dates=dates)
         return request._replace(**_one_room(room), fit=requirements, attribution=self._sender(REQUESTER_ROLE))
 
     def answer_request(self):
@@ -149,12 +186,22 @@ class RuledOperations(RandomCommands):
             "name": self._text("Name"),
             "details": (("title", self._text("Title")),),
             "hours": self._hours(),
+            "origin": self._origin(booking.term.name),
         }
         chosen = {name: values[name] for name in self._some(values)}
         if "accounts" in chosen and self._happens(0.5):
             chosen["assignments"] = self._assignments()
         amendment = Amendment(*booking.key, **chosen)
         return self._correction(booking, amendments=(amendment,), allow_unplaced=self._happens(0.5))
+
+    def assign_instructors(self):
+        booking, assignments = self._booking("confirmed"), self._assignments()
+        if not assignments:
+            raise NotApplicable
+        accounts = tuple(account for account, _, _ in assignments)
+        return self._correction(
+            booking, amendments=(Amendment(*booking.key, accounts=accounts, assignments=assignments),)
+        )
 
     def cancel_class(self):
         booking = self._booking("confirmed")
@@ -176,23 +223,32 @@ class RuledOperations(RandomCommands):
         booking = self._booking("confirmed")
         room = booking.term.catalog.ids[self._choice(booking.placements).room]
         destination = self._choice([None, "", self._choice(self._rooms(booking.term.name)).id])
+        changes = (Change(*booking.key, room, destination),)
+        if self._happens(0.25):
+            fields = {"reason": self._text("reason"), "changes": changes, "read_seq": self._read_seq()}
+            return self._operator_command(commands.Correct, booking.term.name, **fields)
         if self._happens(0.5):
-            return self._correction(booking, changes=(Change(*booking.key, room, destination),), first=self._day())
+            return self._correction(booking, changes=changes, first=self._day())
         change = PlacementChange(*booking.key, room, destination, weeks=self._weeks())
         return self._correction(booking, changes=(change,))
 
     def close_ruled_room(self):
         term = self._dated_term()
         if self._happens(0.4):
-            rooms = self._history.terms[term]
-            closed = [rooms.catalog.ids[position] for position in rooms.closures_at(self._history.seq)]
-            change = {"reopens": self._some(closed)} if closed else {"closes": (self._choice(self._rooms(term)).id,)}
-            return self._operator_command(commands.Correct, term, reason=self._text("reason"), **change)
+            closed = (self._choice(self._rooms(term)).id,)
+            return self._operator_command(commands.Correct, term, reason=self._text("reason"), closes=closed)
         closures = tuple(
             RoomPeriod(room.id, self._happens(0.7), self._choice([(), self._hours()]), self._weeks())
             for room in self._some(self._rooms(term), 1, 2)
         )
         return self._operator_command(CorrectPlacements, term, reason=self._text("reason"), closures=closures)
+
+    def reopen_ruled_rooms(self):
+        term = self._history.terms[self._dated_term()]
+        closed = self._some(term.catalog.ids[position] for position in term.closures_at(self._history.seq))
+        if not closed:
+            raise NotApplicable
+        return self._operator_command(commands.Correct, term.name, reason=self._text("reason"), reopens=closed)
 
     def release_class(self):
         # Prefer corrected bookings, of which a release must keep more for a reinstatement.
@@ -209,6 +265,8 @@ class RuledOperations(RandomCommands):
             attribution=sender,
             at=periods,
             is_undo=self._happens(0.3),
+            read_seq=self._read_seq(),
+            **self._sender_time(),
         )
 
     def reinstate_class(self):
@@ -252,7 +310,9 @@ class RuledOperations(RandomCommands):
     def _correction(self, booking, **fields):
         sender = self._staff(booking.faculty_id)
         arguments = self._campus.new_id(), booking.term.name, sender.role, self._text("reason")
-        return CorrectPlacements(*arguments, attribution=sender, **fields)
+        return CorrectPlacements(
+            *arguments, attribution=sender, read_seq=self._read_seq(), **self._sender_time(), **fields
+        )
 
     # -- existing terms and bookings
 
@@ -261,6 +321,9 @@ class RuledOperations(RandomCommands):
 
     def _dated_term(self):
         return self._pick(filter(self._campus.calendar, self._terms()))
+
+    def _term_for_requesters(self):
+        return self._pick(filter(self._is_open_to_everyone, filter(self._campus.calendar, self._terms())))
 
     def _is_open_to_everyone(self, term):
         rules = self._history.rules(term)
@@ -282,6 +345,24 @@ class RuledOperations(RandomCommands):
         text = self._campus.new_id()
         return self._choice([text, text.ljust(60, "x"), str(UUID(int=self._random.getrandbits(128)))])
 
+    def _read_seq(self):
+        """Return no position, the current one, or one that a change may have overtaken."""
+        seq = self._history.seq
+        return self._choice([0, 0, seq, max(seq - self._random.randrange(30), 0)])
+
+    def _sender_time(self):
+        if self._happens(0.7):
+            return {}
+        day = self._choice([str(FIRST_MONDAY), self._day(), WHOLE_TERM])
+        return {"since": day, "since_minute": self._choice([0, *self._times()])}
+
+    def _origin(self, term):
+        """Return the origin of an imported row, which may replace earlier requests, or one of another program."""
+        if self._happens(0.5):
+            return ((self._choice(["id", "key"]), self._text("row")),)
+        earlier = self._some((booking.number for booking in self._history.bookings(term)), 0, 2)
+        return Origin(Requirements(), row_id=self._text("row"), replaces=earlier).to_stored()
+
     def _new_room(self, name):
         kept_for = tuple(OwningFaculty(each, f"F{each}") for each in self._some(FACULTIES, 1, 2))
         return Room(
@@ -301,7 +382,7 @@ class RuledOperations(RandomCommands):
             "group": self._text("Group"),
             "also": (self._text("Other"),),
             "details": tuple((name, self._text(name)) for name in sorted(self._some(["instructor", "title"]))),
-            "origin": ((self._choice(["id", "key"]), self._text("row")),),
+            "origin": self._origin(term),
             "skips_breaks": True,
         }
         weekly = {"hours": self._hours()}

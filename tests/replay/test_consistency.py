@@ -16,6 +16,8 @@ from projections.rooms.directory.events import ErasureOrdered, FormatLevelRaised
 from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
+from tests.property.bookings.histories import reporting_operations
+from tests.replay.bulk_history import BulkHistory
 from tests.replay.cluster import ReplicatedCampus
 from tests.replay.copies import Copy, QuickReplays, assert_agree
 from tests.replay.coverage import CONSTANTS, REQUIRED, Coverage, constant_fields
@@ -27,7 +29,7 @@ from tests.unit.ops.command import aulario
 
 SEEDS = (0, 1, 2, 3)
 OPERATIONS = 60
-LONG_SEEDS = (24, 28)
+LONG_SEEDS = (22, 28)
 LONG_OPERATIONS = 250
 OPERATIONS_BETWEEN_SAMPLES = 10
 OPERATIONS_BETWEEN_QUERIES = 30
@@ -54,6 +56,16 @@ def test_a17_all_copies_agree_after_every_operation(seed, check_once):
 @pytest.mark.seeds(*LONG_SEEDS)
 def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once):
     check_once(check_long_history, seed)
+
+
+def test_a17_snapshots_of_the_bulk_history_agree_with_its_replay():
+    """It has larger collections than a random history, and exceeds limits that those never reach."""
+    history, expected = BulkHistory(), ExpectedRecords()
+    replay = Copy(history.campus.replay.state, history.campus.history)
+    with reporting_operations("the bulk history", history.log):
+        for _ in history.steps():
+            expected.assert_matches(replay, history.campus.batches_after(expected.seq))
+            assert_agree({"a replay": replay, "a new snapshot": replay.restored()}, [])
 
 
 def check_long_history(seed):
@@ -134,18 +146,17 @@ def run_one_operation(operations):
     operations.campus.wait(0)  # until the backup has caught up
 
 
-@pytest.mark.slow
 @pytest.mark.summary
-def test_those_operations_include_every_kind_of_event_amendment_and_failure(coverages):
+def test_those_operations_include_every_kind_of_command_event_amendment_and_failure(coverages):
     seen = {name for coverage in coverages for name in coverage.occurrences}
     assert REQUIRED - seen == set(), "these never happen; generate them, or choose other seeds"
 
 
-@pytest.mark.slow
 @pytest.mark.summary
-def test_every_field_of_every_event_and_saved_state_takes_two_values(coverages):
+def test_every_field_of_every_command_event_and_saved_state_takes_two_values(coverages):
     constant = constant_fields(coverages)
-    assert sorted(constant - CONSTANTS.keys()) == [], "these never vary; generate values, or list them in CONSTANTS"
+    unlisted = "\n".join(sorted(constant - CONSTANTS.keys()))
+    assert not unlisted, f"these never vary; generate values, or list them in CONSTANTS:\n{unlisted}"
     assert sorted(CONSTANTS.keys() - constant) == [], "these vary; remove them from CONSTANTS"
 
 
