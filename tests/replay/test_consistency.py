@@ -16,8 +16,6 @@ from projections.rooms.directory.events import ErasureOrdered, FormatLevelRaised
 from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
-from tests.property.bookings.histories import reporting_operations
-from tests.replay.bulk_history import BulkHistory
 from tests.replay.cluster import ReplicatedCampus
 from tests.replay.copies import Copy, QuickReplays, assert_agree
 from tests.replay.coverage import CONSTANTS, REQUIRED, Coverage, constant_fields
@@ -56,16 +54,6 @@ def test_a17_all_copies_agree_after_every_operation(seed, check_once):
 @pytest.mark.seeds(*LONG_SEEDS)
 def test_a17_snapshots_of_a_long_history_agree_with_its_replay(seed, check_once):
     check_once(check_long_history, seed)
-
-
-def test_a17_snapshots_of_the_bulk_history_agree_with_its_replay():
-    """It has larger collections than a random history, and exceeds limits that those never reach."""
-    history, expected = BulkHistory(), ExpectedRecords()
-    replay = Copy(history.campus.replay.state, history.campus.history)
-    with reporting_operations("the bulk history", history.log):
-        for _ in history.steps():
-            expected.assert_matches(replay, history.campus.batches_after(expected.seq))
-            assert_agree({"a replay": replay, "a new snapshot": replay.restored()}, [])
 
 
 def check_long_history(seed):

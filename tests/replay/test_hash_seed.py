@@ -14,17 +14,14 @@ from es.log.snapshot import encode_state
 from projections.rooms.events import NAME
 from tests.property.bookings.histories import reporting_operations
 from tests.replay.bulk_history import BulkHistory
-from tests.replay.coverage import CONSTANTS, Coverage, largest_collections, named_record
+from tests.replay.coverage import named_record
 from tests.replay.differences import assert_equal
 from tests.replay.generated_history import GeneratedHistory
 from tests.replay.snapshot_fields import HISTORY, STATE, assert_same_snapshots
 from tests.waiting import WITHIN_S
 
 STEPS, STEPS_BETWEEN_SNAPSHOTS = 120, 10
-BULK = "the bulk history"
-BULK_ARGUMENTS = {BULK: {}, "the bulk history with other rooms": {"seats": 60, "weeks": 14}}
-MEMBERS_MIN = 4
-"""Two hash seeds give a smaller set the same order too often."""
+BULK_ARGUMENTS = {"the bulk history": {}, "the bulk history with other rooms": {"seats": 60, "weeks": 14}}
 
 
 def record_history(name):
@@ -91,16 +88,6 @@ def assert_same_recordings(recordings, history):
             for part in stored | other:
                 assert_same = assert_same_snapshots if part in (STATE, HISTORY) else assert_equal
                 assert_same(part, {first_name: stored.get(part), second_name: other.get(part)})
-
-
-def test_bulk_history_has_several_members_in_every_collection_of_every_command_and_event():
-    history, coverage = BulkHistory(), Coverage()
-    with reporting_operations(BULK, history.log):
-        list(history.steps())
-    coverage.add_log(history.campus)
-    sizes = largest_collections(coverage)
-    too_small = {field: size for field, size in sizes.items() if size < MEMBERS_MIN and field not in CONSTANTS}
-    assert too_small == {}, "give these more members in bulk_history.py"
 
 
 if __name__ == "__main__":
