@@ -7,12 +7,18 @@ Timestamps in the log, leases and deadlines always use the real clock.
 from __future__ import annotations
 
 import os
+import time
 from datetime import UTC, datetime, tzinfo
 from typing import Final
 
 from nodes.config.cluster import ConfigError
 
 NOW_VARIABLE: Final = "AULARIO_NOW"
+
+
+def wall_clock_us() -> int:
+    """Return the real time. Previews of a change read it only here, so that a test can give them its log's time."""
+    return time.time_ns() // 1_000
 
 
 def current_time(zone: tzinfo | None, now_us: int | None = None) -> datetime:

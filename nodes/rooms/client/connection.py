@@ -60,6 +60,9 @@ class PrimaryConnection:
         self._inbox: deque[PendingCall] = deque()
         self._closing_lock = RLock()  # the garbage collector may call `stop` in a thread that holds it
         self.is_closed = False
+        self._start_thread(context)
+
+    def _start_thread(self, context: sockets.Context | None) -> None:
         with defer_interrupts():  # the thread inherits the mask, and so leaves signals to the caller's thread
             self._loop, self._context = Loop(), context or sockets.context()
             self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)

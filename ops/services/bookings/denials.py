@@ -46,18 +46,21 @@ def remedy_form_key(remedy: Remedy) -> str:
     return short_digest(repr(remedy))
 
 
+def find_offers(history: RequestHistory, denied: Booking) -> dict[str, Remedy]:
+    """Return the remedies that can be booked for a denied request, by their keys."""
+    reason, first_day = build_explanation(history, denied.number), first_day_for_remedies(history, denied)
+    remedies = shortfall_of(history, denied.number, reason, first_day).remedies
+    return {remedy_form_key(remedy): remedy for remedy in remedies if remedy.kind in BOOKABLE_KINDS}
+
+
 def find_remedy(history: RequestHistory, denied: Booking, key: str, room_id: str = "") -> Remedy | None:
     """Return the remedy with this key, or None if it is no longer available."""
     if denied.state != DENIED:
         return None
-    first_day = first_day_for_remedies(history, denied)
-    if key == SMALLER_ROOM:
-        is_free = any(room.id == room_id for room in smaller_rooms_for(history, denied.number, first_day))
-        return Remedy(RemedyKind.ASK_AGAIN, [room_id]) if is_free else None
-    for remedy in shortfall_of(history, denied.number, build_explanation(history, denied.number), first_day).remedies:
-        if remedy.kind in BOOKABLE_KINDS and remedy_form_key(remedy) == key:
-            return remedy
-    return None
+    if key != SMALLER_ROOM:
+        return find_offers(history, denied).get(key)
+    free_rooms = smaller_rooms_for(history, denied.number, first_day_for_remedies(history, denied))
+    return Remedy(RemedyKind.ASK_AGAIN, [room_id]) if any(room.id == room_id for room in free_rooms) else None
 
 
 def remedy_requirements(history: RequestHistory, denied: Booking, remedy: Remedy) -> Requirements:

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Final, NamedTuple
 
 from es.replication.fold import Fold
+from nodes.config import today
 from nodes.config.cluster import ClusterConfig
 from ops.config.time_zone import current_moment
 from ops.lists.courses.sections import SkippedRow
@@ -67,7 +68,7 @@ def preview_import(
     """Plan and dry-run the requests against `state`, the state rebuilt from the log. See `ImportPreview.run`."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, config.faculty_names())
+    preview = ImportPreview(machine, state.seq, today.wall_clock_us(), config.faculty_names())
     deadline_s = time.process_time() + PLANNING_LIMIT_S
     result = preview.run(
         requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview, context
