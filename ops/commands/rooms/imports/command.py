@@ -64,6 +64,7 @@ from ops.text.output_formats import JSON, TABLE
     metavar="NAME",
     help="Like --add-faculties, and create NAME even if it looks like a typo.",
 )
+@click.option("--dry-run", "is_dry_run", is_flag=True, help="Show the preview without changing anything.")
 @yes_option
 @output_option(TABLE, JSON)
 def import_file(
@@ -87,12 +88,13 @@ def import_file(
     adding them and booking for them need an operator's key.
 
     Exit status 0 if every row has its rooms and 1 if not; 3 if a row got no answer; 130 after Ctrl-C. After 3 or 130,
-    run the same command again.
+    run the same command again. With --dry-run, the status is the one that the import would have.
 
     \b
     Examples:
       aulario import requests.xlsx --term 2026-1
       aulario import courses.csv --faculty 1 --yes
+      aulario import courses.csv --faculty 1 --dry-run -o json
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
       aulario import courses.csv --faculty 1 --release-missing --move
     """

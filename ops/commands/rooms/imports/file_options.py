@@ -35,3 +35,4 @@ class FileOptions(NamedTuple):
     keep_columns: bool
     forget_answers: bool
     show_all: bool
+    is_dry_run: bool

@@ -248,16 +248,14 @@ def print_preview_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequ
         )
 
 
-def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt]) -> None:
+def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt], *, is_dry_run: bool = False) -> None:
     """Print one object for each request that has a result, in file order. `receipts` are for those not sent."""
     for row in report.rows:
         if row.result is None or row.request is None:
             continue
-        response = (
-            result_message(row.result, receipts.get(row.result.transaction_id))
-            if isinstance(row.result, Result)
-            else row.result
-        )
+        # An accepted result cannot be formatted without a receipt, which a preview does not have.
+        receipt = Receipt(0, 0, "", 0) if is_dry_run else receipts.get(row.result.transaction_id)
+        response = result_message(row.result, receipt) if isinstance(row.result, Result) else row.result
         if row.status != response.status or row.kind == RowKind.CONFLICTING:
             status, code = (CANCELED, RELEASED) if row.status == CANCELED else (DENIED, CONFLICT)
             response = Res(response.transaction_id, status, code, row.reason)
@@ -275,6 +273,7 @@ def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt]) ->
                 "changes": [change.to_json_fields() for change in row.changes],
                 "notes": list(filter(None, (row.room_problem, *row.notes))),
                 "meetings": list(row.meetings),
+                **({"recibo": None, "dry_run": True} if is_dry_run else {}),
             }
         )
 

@@ -10,7 +10,7 @@ from contextlib import redirect_stdout
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
 import click
 
@@ -134,6 +134,7 @@ def import_request_file(
         options.whole_term,
         bypasses_faculties=sender.caller.operator is not None,
         skips_confirmation=assume_yes,
+        is_dry_run=options.is_dry_run,
     )
     preview = job.plan_if_possible() if parsed_file.requests and not parsed_file.problems else None
     if (refusal := job.term_refusal) is not None:
@@ -141,7 +142,7 @@ def import_request_file(
             report = ImportReport(parsed_file, preview, _SAY)
             if options.show_all:
                 print_json_unclear_rows(report)
-            print_json_results(report, {})
+            print_json_results(report, {}, is_dry_run=options.is_dry_run)
         remedy = "" if refusal.code == RULE_VIOLATION else ". To choose another term, pass --term"
         raise OperationError(printable_text(f"{file}: nothing was sent: {refusal.reason}{remedy}"), REFUSED)
     mismatch = "" if preview is None else printable_text(unrelated_list_warning(preview, term, _SAY))
@@ -163,6 +164,8 @@ def import_request_file(
         raise OperationError(f"{file}: {printable_text(file_error)}", REFUSED)
     if (limit := job.exceeded_limit) is not None:
         raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
+    if options.is_dry_run and preview is not None:
+        _end_dry_run(parsed_file, preview, output)
     if preview is None or preview.rows_to_send or preview.withdrawn_bookings or parsed_file.answers_to_save:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
@@ -179,6 +182,15 @@ def import_request_file(
         rows = format_count(len(parsed_file.skipped_rows), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.skipped_rows else OK))
+
+
+def _end_dry_run(parsed_file: RequestImport, preview: ListPreview, output: str) -> NoReturn:
+    """Exit with the status that the import would have. The preview has been printed, except as JSON."""
+    report = ImportReport(parsed_file, preview, _SAY)
+    if output == JSON:
+        print_json_results(report, {}, is_dry_run=True)
+    echo("DRY RUN: nothing was changed", err=True)
+    raise click.exceptions.Exit(REFUSED if _has_refused_rows(report) or parsed_file.skipped_rows else OK)
 
 
 def _read_request_file(
@@ -229,6 +241,7 @@ class _TerminalImport(ListImport):
     """An import that prints its progress, and asks before it sends a new plan."""
 
     skips_confirmation: bool
+    is_dry_run: bool
     progress_line: ProgressLine = field(default_factory=ProgressLine)
     is_in_foreground = True
 
@@ -239,7 +252,8 @@ class _TerminalImport(ListImport):
             with self.progress_line.erase_on_exit():
                 return self.plan()
         except OperationError as error:
-            if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
+            needs_log = options.again or options.ignore_order or options.move or options.releases_missing
+            if needs_log or options.list_name or self.is_dry_run:
                 raise
             echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
             echo("answers kept by earlier imports cannot be read either; give them with --value", err=True)
@@ -351,10 +365,11 @@ def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
             is_refused = submission.takes_whole_week or submission.mismatches or submission.move_refusal is not None
             return REFUSED if is_refused else UNREACHABLE
         return INTERRUPTED if any(row.status == PENDING for row in report.rows) else UNREACHABLE
-    has_problems = (
-        report.results_by_kind[RowKind.UNPLACED] or report.results_by_kind[RowKind.CONFLICTING] or submission.is_halted
-    )
-    return REFUSED if has_problems else OK
+    return REFUSED if _has_refused_rows(report) or submission.is_halted else OK
+
+
+def _has_refused_rows(report: ImportReport) -> bool:
+    return bool(report.results_by_kind[RowKind.UNPLACED] or report.results_by_kind[RowKind.CONFLICTING])
 
 
 def _print_preview(
