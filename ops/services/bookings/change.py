@@ -11,6 +11,7 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.restoration import with_former_room
 from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound
@@ -81,7 +82,10 @@ def plan_change(
     empty = empty._replace(reason=attempt.reason or change.default_reason)
 
     def build() -> CorrectPlacements:
-        return _build_amendment(BookingEditor(confirmed_state(booking), empty), change, notes)
+        editor = BookingEditor(confirmed_state(booking), empty)
+        if change.restore and (day := change.days.start) is not None:
+            return with_former_room(history, editor, editor.restore_meeting(day, during=change.during))
+        return _build_amendment(editor, change, notes)
 
     command, problem = attempt.build(empty, change.days, build, "id" if change.fields.when is None else "when")
     return CommandPlan(command, role, tuple(notes), problem)
@@ -105,8 +109,6 @@ def confirmed_state(booking: Booking) -> BookingState:
 def _build_amendment(editor: BookingEditor, change: BookingChange, notes: list[Note]) -> CorrectPlacements:
     booking, values, day = editor.booking, change.fields.values, change.days.start
     scope = CorrectionScope.of(change.days, change.during)
-    if change.restore and day is not None:
-        return editor.restore_meeting(day, during=change.during)
     if not values:
         return editor.change_date_range(scope)
     scope.check(editor.base_command.term, booking.calendar)

@@ -12,6 +12,7 @@ from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorre
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.bookings.fields import BookingFields
+from ops.services.bookings.restoration import with_former_room
 from ops.services.bookings.swaps import require_swap
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
@@ -137,7 +138,8 @@ def _build_command(
                 raise InvalidCorrection("not_cancelled", {"section": amendment.transaction_id})
             amendments.append(amendment)  # the servers refuse it
         elif correction.restores and (day := correction.days.on):
-            return BookingEditor(booking, command._replace(at=None)).restore_meeting(day, during=scope.hours)
+            editor = BookingEditor(booking, command._replace(at=None))
+            return with_former_room(history, editor, editor.restore_meeting(day, during=scope.hours))
         else:
             amendments.append(BookingEditor(booking, command).validate_amendment(amendment, scope))
     return command._replace(amendments=tuple(amendments))

@@ -360,6 +360,12 @@ class BookingStep(NamedTuple):
         return None if summary is None else dict(summary.body).get("reason")
 
     @property
+    def scope(self) -> Times:
+        """The times to which a correction was limited."""
+        summary = self.after.history.event_summary(self.seq)
+        return Times.during(None if summary is None else dict(summary.body).get("at"))
+
+    @property
     def role(self) -> str | None:
         """The role of the event's author. Only terms with rules record it."""
         return self.after.history.rule_records.role_at(self.seq)

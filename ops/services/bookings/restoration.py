@@ -1,0 +1,42 @@
+"""Internal: restore a meeting in the room that it had. The servers know only the rooms of its other meetings."""
+
+from __future__ import annotations
+
+from ops.services.bookings.booking_editor import BookingEditor
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.periods import Times
+from projections.rooms.events import is_operator
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.policies.best_fit import rooms_suitable_for
+from projections.rooms.queries.availability import Availability
+
+
+def with_former_room(history: RequestHistory, editor: BookingEditor, command: CorrectPlacements) -> CorrectPlacements:
+    """Return a restoration with the meeting's former room, if that is free. Otherwise the servers choose one."""
+    faculty_id, transaction_id = editor.key
+    bookings = history.bookings_with_id(transaction_id, faculty_id)
+    booking = next(each for each in bookings if each.term.name == command.term)
+    times, catalog = editor.added_times(command), booking.term.catalog
+    room = _find_former_room(booking, times) if booking.room_count == 1 else None
+    if room is None or [placement.room for placement in booking.placements] == [room]:
+        return command
+    free_rooms = Availability.of(history, command.term).free_during(times)
+    if not is_operator(command.actor):
+        free_rooms &= catalog.rooms_open_to(faculty_id)
+    if catalog.bits[room] & ~free_rooms:
+        return command
+    return editor.with_destination_room(command, catalog.ids[room])
+
+
+def _find_former_room(booking: Booking, times: Times) -> int | None:
+    """Return the last room of the meeting at `times`, unless later changes show that it no longer suits the class."""
+    catalog, left_rooms = booking.term.catalog, set[int | None]()
+    for step in reversed(booking.timeline()):
+        for room, room_times, _ in step.before.placements:
+            if not times - room_times:
+                old, new = (rooms_suitable_for(catalog, each.requirements) for each in (step.before, booking))
+                return None if room in left_rooms or (old & ~new) >> room & 1 else room
+        if step.scope.overlaps(times):  # the meeting would have moved too
+            left_rooms.update(move.room for move in step.moves)
+    return None
