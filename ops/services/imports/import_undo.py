@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 from uuid import uuid4
 
 from es.replication.fold import Fold
+from nodes.config import today
 from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
 from nodes.rooms.wire.schema import ReinstateRequest, ReleaseRequest, Res
 from ops.text.reasons import IMPORT_UNDONE
@@ -52,29 +52,41 @@ class UndoStep(NamedTuple):
 
 
 class UndoPlan(NamedTuple):
-    """The steps of an undo in order, and the changes that it leaves alone."""
+    """The steps of an undo in order, and the changes that it leaves alone.
+
+    `reopened` are the denials that the import dismissed. They need no step, because any event of the undo reopens them.
+    """
 
     steps: Sequence[UndoStep]
     skipped_changes: Sequence[ImportChange]
+    reopened: Sequence[ImportChange] = ()
+
+    @property
+    def has_changes(self) -> bool:
+        return bool(self.steps or self.reopened)
 
     def all_changes(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
         """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
         refused_keys = {_key_of(change) for change in refused}
         undone = [change for step in self.steps for change in step.changes if _key_of(change) not in refused_keys]
-        return [*self.skipped_changes, *refused, *undone]
+        return [*self.skipped_changes, *refused, *undone, *self.reopened]
 
 
 def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -> UndoPlan:
     """Plan an undo on `state`, which must be a copy. `actors` names who acts for each faculty."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    start, changes = DryRun(machine, state.seq, time.time_ns() // 1_000, {}), imported.changes
+    start = DryRun(machine, state.seq, today.wall_clock_us(), {})
+    changes, reopened = list[ImportChange](), list[ImportChange]()
+    for change in imported.changes:
+        is_denial = change.action == UndoAction.REINSTATE and not change.released_seq
+        (reopened if is_denial else changes).append(change)
     while True:
         plan = _UndoAttempt(start.copy(), imported.term, actors).run(changes)
         # A section must end up with either its old or its new booking. Keeping one may block further rooms.
         obstacles = _find_half_undone_replacements(plan)
         if not obstacles:
-            return plan
+            return plan._replace(reopened=reopened)
         changes = [change._replace(obstacle=obstacles.get(_key_of(change), change.obstacle)) for change in changes]
 
 
@@ -112,6 +124,19 @@ def _change_with_blockers(change: ImportChange, candidates: Iterable[ImportChang
     return group
 
 
+def _batches_for_one_command(changes: Sequence[ImportChange]) -> Iterator[Sequence[ImportChange]]:
+    """Group changes that have the same action. A correction takes several, if they are limited to the same periods."""
+    by_periods = defaultdict[object, list[ImportChange]](list)
+    for change in changes:
+        if change.action in (UndoAction.DISMISS, UndoAction.REVERSE):
+            by_periods[change.at].append(change)
+        else:
+            yield [change]
+    for group in by_periods.values():
+        for start in range(0, len(group), BOOKINGS_PER_CORRECTION):
+            yield group[start : start + BOOKINGS_PER_CORRECTION]
+
+
 class _UndoAttempt:
     """Apply as many changes as possible to a dry run."""
 
@@ -132,9 +157,8 @@ class _UndoAttempt:
                         for item in pending
                         if item.action == action and self._actors_by_faculty[item.faculty_id] == actor
                     ]
-                    size = BOOKINGS_PER_CORRECTION if action in (UndoAction.DISMISS, UndoAction.REVERSE) else 1
-                    for start in range(0, len(own), size):
-                        refused += self._try_reversing_changes(own[start : start + size], actor)
+                    for batch in _batches_for_one_command(own):
+                        refused += self._try_reversing_changes(batch, actor)
             if len(refused) == len(pending):
                 refused = self._try_reversing_swaps(refused)
             is_stuck, pending = len(refused) == len(pending), refused
@@ -182,7 +206,8 @@ class _UndoAttempt:
             )
         correction = CorrectPlacements(str(uuid4()), self._term, actor, IMPORT_UNDONE)
         if first.action == UndoAction.DISMISS:
-            return correction._replace(dismisses=tuple((item.faculty_id, item.transaction_id) for item in changes))
+            keys = tuple((item.faculty_id, item.transaction_id) for item in changes)
+            return correction._replace(dismisses=keys, at=first.at)
         amendments = tuple(change.amendment for change in changes if change.amendment is not None)
         moves = tuple(move for change in changes for move in change.moves)
         return correction._replace(changes=moves, amendments=amendments, exact=bool(amendments))

@@ -84,7 +84,7 @@ def send_undo(
     """
     import_id, undo_sender = preview.imported.import_id, UndoSender(sender)
     # The log is read again, so as not to stop another import that began while the user was reading the preview.
-    if stop := log.query(partial(_build_stop_request, imported=preview.imported, plan=preview.plan)):
+    if stop := log.query(partial(_build_stop_request, actor=actor, imported=preview.imported, plan=preview.plan)):
         undo_sender.stop_import(*stop)
     has_continued = partial(_has_import_continued, preview, undo_sender.receipt)
     if had_continued := log.query_after(has_continued, undo_sender.receipt):
@@ -110,20 +110,21 @@ def _find_import(which: str | int | None, whole_term: bool, history: RequestHist
 
 
 def _build_stop_request(
-    history: RequestHistory, imported: ImportChanges, plan: UndoPlan
+    history: RequestHistory, actor: Actor, imported: ImportChanges, plan: UndoPlan
 ) -> tuple[DirectoryRequest, Principal] | None:
-    """Return the request that stops an import and the role that sends it, or None if the import is superseded.
+    """Return the request that stops an import and the role that sends it, or None if none is needed.
 
     The log does not record an import's end. Starting an empty import for any of its faculties supersedes all of it.
     """
-    if imported.import_id in history.directory.superseded_imports:
-        return None
-    for step in plan.steps:
-        faculty_id = step.changes[0].faculty_id
-        if history.directory.latest_imports.get((imported.term, faculty_id)) == imported.import_id:
+    is_superseded = imported.import_id in history.directory.superseded_imports
+    for change in [step.changes[0] for step in plan.steps] or plan.reopened:
+        faculty_id = change.faculty_id
+        is_latest = history.directory.latest_imports.get((imported.term, faculty_id)) == imported.import_id
+        # Without steps, this is the only event of the undo, and so the one that reopens the denials.
+        if (is_latest and not is_superseded) or not plan.steps:
             start = ImportStarted(str(uuid4()), imported.term, (faculty_id,))
             attribution = Attribution(undone_import_id=imported.import_id)
-            return DirectoryRequest(str(uuid4()), start, attribution=attribution), principal(step.command.actor)
+            return DirectoryRequest(str(uuid4()), start, attribution=attribution), actor.role_for([faculty_id])
     return None
 
 

@@ -212,7 +212,7 @@ class RequestedChanges:
         for section in self.sections.values():
             self._check_added_rooms(section)
         is_undivided = all(section.scope == ALWAYS for section in self.sections.values())
-        if is_undivided and not (command.closes or command.reopens):
+        if is_undivided and not (command.closes or command.reopens or (command.dismisses and command.at)):
             self.scope = ALWAYS  # the default had no effect, so the event needs no dates
 
     def _closure_scope(self) -> Times:

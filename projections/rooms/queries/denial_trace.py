@@ -36,6 +36,7 @@ class DenialTrace:
         self.successors = defaultdict[int, list[Booking]](list)
         self._denials: list[Booking] = []
         self._unreplaced = defaultdict[tuple[object, ...], list[Booking]](list)
+        self._undone = defaultdict[tuple[object, ...], list[Booking]](list)
         for booking in requests:
             if booking.state == DENIED or booking.confirmed_seq:
                 self._add(booking)
@@ -63,13 +64,18 @@ class DenialTrace:
             replaced = _replaced_denials(denials[key], original)
             numbers.update(denial.number for denial in replaced)
             denials[key] = [denial for denial in denials[key] if is_undone or denial not in replaced]
-        for number in numbers:
+        # A row that returns may ask for the past meetings that its undone denial has kept.
+        undone = (denial for key in keys for denial in self._undone.get(key, ()))
+        for number in numbers | {denial.number for denial in undone if denial.dismissed_seq < booking.number}:
             self.successors[number].append(booking)
         if not is_undone:
             self.replacements |= dict.fromkeys(numbers, booking)
             if booking.state == DENIED:
                 denials[keys[0]].append(booking)
                 self._denials.append(booking)
+        elif booking.state == DENIED and _kept_by_undo(booking):
+            self._undone[keys[0]].append(booking)
+            self._denials.append(booking)
 
     def superseded_meetings(self) -> dict[int, Times]:
         """Return, by row, the meetings that each denial lost to its successors or its dismissal. It keeps its past."""
@@ -79,9 +85,13 @@ class DenialTrace:
                 meetings[denial.row] = NEVER if denial.row in self.open_rows else ALWAYS
                 continue
             period = _times_from(denial, denial.dismissed_seq, calendar) if denial.dismissed_seq else NEVER
+            if is_undone := denial.is_undone:
+                period = ALWAYS - _kept_by_undo(denial)
             for successor in self.successors[denial.number]:
                 period |= _period_in_force(successor, calendar) | periods.get(successor.row, NEVER)
-            periods[denial.row], meetings[denial.row] = period, meetings_ending_in(denial.requirements, period)
+            meetings[denial.row] = meetings_ending_in(denial.requirements, period)
+            if not is_undone:  # an undo gives the meetings back to the denial that this one replaced
+                periods[denial.row] = period
         return meetings
 
 
@@ -98,13 +108,22 @@ def namesakes(history: RequestHistory, denials: Sequence[Booking]) -> Iterator[B
 
 
 def _period_in_force(booking: Booking, calendar: TermCalendar) -> Times:
-    if booking.is_undone and not booking.past_placements:
+    if booking.is_undone and not (booking.past_placements or _kept_by_undo(booking)):
         return NEVER
     period, today = _times_from(booking, booking.number, calendar), booking.history.moment(booking.number).day
     # A request for past weeks too replaces all their meetings, whatever the weekday.
-    for day, _, _ in booking.dated_times(Times.of(booking.hours)).occurrences()[:1]:
+    meetings = Times.of(booking.hours)
+    if booking.is_undone:
+        meetings &= _kept_by_undo(booking) | booking.to_state().meetings
+    for day, _, _ in booking.dated_times(meetings).occurrences()[:1]:
         period |= calendar.days(day - timedelta(day.weekday() if day < today else 0))
-    return period - _times_from(booking, booking.ended_seq, calendar) if booking.is_undone else period
+    undo_seq = booking.dismissed_seq or booking.ended_seq
+    return period - _times_from(booking, undo_seq, calendar) if booking.is_undone else period
+
+
+def _kept_by_undo(booking: Booking) -> Times:
+    """Return the meetings of a denial that had ended when its import was undone, and that the undo left alone."""
+    return ALWAYS - booking.step_at(booking.dismissed_seq).scope if booking.dismissed_seq else NEVER
 
 
 def _times_from(booking: Booking, seq: int, calendar: TermCalendar) -> Times:

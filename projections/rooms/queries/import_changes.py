@@ -17,7 +17,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.term_calendar import InvalidDates, Occurrence
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.history.booking import DISMISSED, Booking
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.queries.undo import (
     UndoRefused,
@@ -55,10 +55,10 @@ class ImportChange(NamedTuple):
 
     - `request`: the request's number
     - `replaces`: for a new booking, the numbers of the bookings that the import released in its favor
-    - `released_seq`: the release to reverse
+    - `released_seq`: the release to reverse; 0 if a dismissed denial is reinstated
     - `amendment`, `moves`: the correction that reverses the import's corrections
     - `current`, `former`: the placements before and after that correction
-    - `at`: the periods to which a withdrawal or a reinstatement is limited
+    - `at`: the periods to which a withdrawal, a dismissal or a reinstatement is limited
     - `past`, `kept`: the ended meetings that the undo alters, and those that only a whole undo would alter
     """
 
@@ -123,7 +123,7 @@ def import_changes(
     """
     can_keep_past = history.directory.format_level >= MOMENTS_LEVEL
     reader = _ImportReader(history, import_id, now, keeps_past=can_keep_past and not whole_term)
-    rows = {step.after.row for seq in reader.seqs for step in history.steps_at(seq) if step.kind != DISMISSED}
+    rows = {step.after.row for seq in reader.seqs for step in history.steps_at(seq)}
     if not rows:
         raise UndoRefused(f"the log has no change of an import with the id {import_id}")
     term = history.booking(min(rows)).term
@@ -155,7 +155,7 @@ class _ImportReader:
         for term in history.terms:
             for booking in history.bookings(term, [CONFIRMED], after=min(self.seqs, default=history.seq)):
                 if booking.number not in self.seqs and not booking.cancelled_seq:
-                    self._sections_booked_since_import.update(_section_keys(booking))
+                    self._sections_booked_since_import.update(section_keys_by_kind(booking))
                     if (origin := booking.at(0).origin) and origin.replaces and not booking.timeline()[0].import_id:
                         self._hand_bookings |= dict.fromkeys(origin.replaces, booking)
 
@@ -164,8 +164,10 @@ class _ImportReader:
             yield from self._changes_for_new_request(booking)
             return
         ended_seq = booking.ended_seq
+        if booking.dismissed_seq in self.seqs:
+            yield _build_change(UndoAction.REINSTATE, booking)
         if ended_seq in self.seqs:
-            is_booked_again = not self._sections_booked_since_import.isdisjoint(_section_keys(booking))
+            is_booked_again = not self._sections_booked_since_import.isdisjoint(section_keys_by_kind(booking))
             obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
             change = _build_change(UndoAction.REINSTATE, booking, obstacle)._replace(released_seq=ended_seq)
             yield self._limit_release_change(change, booking, ended_seq)
@@ -236,7 +238,10 @@ class _ImportReader:
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:
         ended_seq = booking.ended_seq
         if booking.state == DENIED and not booking.dismissed_seq:
-            yield _build_change(UndoAction.DISMISS, booking)
+            change = _build_change(UndoAction.DISMISS, booking)
+            ended = meetings_ending_in(booking.requirements, self._period_since(booking, booking.number))
+            kept = tuple(booking.dated_times(ended).occurrences())  # the class has met, although without a room
+            yield change._replace(at=(ALWAYS - ended).periods(), kept=kept) if kept else change
             if hand_booking := self._hand_bookings.get(booking.number):
                 yield _build_change(UndoAction.WITHDRAW, hand_booking, Obstacle.BOOKED_AGAIN)
         if booking.state not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:
@@ -251,7 +256,9 @@ def _build_change(action: UndoAction, booking: Booking, obstacle: Obstacle | Non
     return ImportChange(action, booking.number, *booking.key, booking.full_name, obstacle)
 
 
-def _section_keys(booking: Booking) -> set[tuple[str, int, str, bool]]:
-    # A section's exam is no new booking of its classes.
+def section_keys_by_kind(booking: Booking) -> set[tuple[str, int, str, bool]]:
+    """Return a key for each of a booking's sections. A section's exam has another key than its classes."""
     is_exam = 0 < booking.at(0).requirements.weeks.bit_count() <= EXAM_WEEKS_MAX
-    return {(booking.term.name, booking.faculty_id, name, is_exam) for name in booking.registered_names}
+    return {
+        (booking.term.name, booking.faculty_id, name, is_exam) for name in (*booking.registered_names, booking.name)
+    }

@@ -80,10 +80,10 @@ def undo_import(
         echo(f"note: {kept} --whole-term would change them too.", err=True)
     if imported.needs_upgrade:
         echo(f"note: {ENGLISH('import_undo.not_activated')}", err=True)
-    if is_dry_run or not (yes and plan.steps):
+    if is_dry_run or not (yes and plan.has_changes):
         _print_changes(changes, output)
-    if is_dry_run or not plan.steps:
-        echo("DRY RUN: nothing was changed" if plan.steps else "nothing is left that can be undone", err=True)
+    if is_dry_run or not plan.has_changes:
+        echo("DRY RUN: nothing was changed" if plan.has_changes else "nothing is left that can be undone", err=True)
     else:
         if not yes and not sys.stdin.isatty():
             raise OperationError("nothing was changed; add --yes to undo the import", USAGE)

@@ -52,7 +52,7 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
     except OperationError as error:
         raise import_error(error) from None
     imported, outcome = preview.imported, preview.plan.all_changes()
-    if preview.plan.steps and not parameters.dry_run:
+    if preview.plan.has_changes and not parameters.dry_run:
         call.record_in_audit_trail("undid an import", term=imported.term, id=parameters.id)
         try:
             outcome = await job.send(preview)

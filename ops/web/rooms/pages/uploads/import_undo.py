@@ -69,7 +69,7 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
             raise HTTPException(503, translate("import_undo.no_log")) from None
         imported, plan = preview.imported, preview.plan
         if request.method == "POST":
-            if plan.steps and import_id not in running:
+            if plan.has_changes and import_id not in running:
                 PageAction(request, "undid an import", term=imported.term, id=import_id).record()
                 task = asyncio.create_task(_send_undo(job, preview))
                 running[import_id] = _RunningUndo(imported, job, task)
@@ -78,9 +78,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
                     await asyncio.wait_for(asyncio.shield(task), SETTLE_PATIENCE_S)
             return RedirectResponse(result_url, 303)
         # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
-        changes, stage = plan.all_changes(), "preview" if plan.steps else "nothing"
+        changes, stage = plan.all_changes(), "preview" if plan.has_changes else "nothing"
         if "enviado" in request.query_params:
-            stage = "incomplete" if plan.steps else "done"
+            stage = "incomplete" if plan.has_changes else "done"
         return render_template(
             request,
             "rooms/import_undo.html",
