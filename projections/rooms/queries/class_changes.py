@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from itertools import product
+from itertools import chain, product
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.instructors import carry_instructors, handed_over_meetings, taught_meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.placements import unchanged_meetings
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.queries.denial_trace import DenialTrace, namesakes, section_keys
 from projections.rooms.queries.effects import without_ended_meetings
+from projections.rooms.queries.import_changes import section_keys_by_kind
 from projections.rooms.queries.personal_bookings import PersonalBooking, is_shown_to_instructors
 
 NEW_BOOKING_EVENTS: Final = frozenset(("Confirmed", "Denied"))
@@ -38,7 +40,8 @@ def may_concern_instructors(history: RequestHistory, step: BookingStep) -> bool:
     before, after = step
     if not (after.confirmed_seq or after.state == DENIED):
         return False
-    if step.seq == after.answered_seq:  # even without accounts, it may replace a class that has some
+    # Even without accounts, it may replace a class that has some, and its undo may bring that class back.
+    if step.seq == after.answered_seq or (after.is_undone and not before.is_undone):
         return history.is_published(after.term.name, step.seq)
     if not (before.requirements.instructors or after.requirements.instructors):
         return False
@@ -55,6 +58,7 @@ class ChangedClasses:
     def __init__(self, history: RequestHistory, last_seq: int) -> None:
         self._history, self._last_seq = history, last_seq
         self._steps: list[BookingStep] = []
+        self._imported_steps: list[BookingStep] = []  # those of new bookings with instructors
         self._rows: dict[int, set[int]] = {}  # the bookings of a class share one set
         self._first_ended: dict[str, dict[Hashable, Booking]] = {}  # by term and section
 
@@ -65,15 +69,22 @@ class ChangedClasses:
         if event_type not in NEW_BOOKING_EVENTS or any(earlier):
             self._join([booking, *related])
             self._steps.append(step)
+        if event_type in NEW_BOOKING_EVENTS and step.import_id and booking.requirements.instructors:
+            self._imported_steps.append(step)
 
     def compare(self) -> Iterator[ClassChange]:
         history, now = self._history, self._history.moment(self._last_seq)
+        additions = _additions_to_known_sections(history, self._imported_steps)
+        for step in additions:
+            self._join([step.after])
+        self._steps = sorted(dict.fromkeys((*self._steps, *additions)), key=lambda step: step.seq)
+        added_rows = {step.after.row for step in additions}
         denials = [each for bookings, _ in self._classes() for each in bookings if each.state == DENIED]
         for booking in namesakes(history, denials):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
         for bookings, steps in self._classes():
-            yield from _compare_class(history, bookings, steps, now)
+            yield from _compare_class(history, bookings, steps, now, added_rows)
 
     def _classes(self) -> Iterator[tuple[list[Booking], list[BookingStep]]]:
         steps = defaultdict[int, list[BookingStep]](list)
@@ -99,17 +110,38 @@ class ChangedClasses:
                 self._rows |= dict.fromkeys(rows, largest)
 
 
+def _additions_to_known_sections(history: RequestHistory, steps: Sequence[BookingStep]) -> list[BookingStep]:
+    """Return the steps in which an import gives a further booking to a section that already has instructors."""
+    first_bookings: dict[Hashable, Booking] = {}
+    for term in {step.after.term.name for step in steps}:
+        names = (name for step in steps for name in step.after.registered_names)
+        renamed = (booking for booking in history.revised_bookings(term) if booking.requirements.name)
+        for booking in chain(renamed, history.bookings_with_names(term, names, after=0)):
+            for key in section_keys_by_kind(booking):
+                if key not in first_bookings and booking.at(steps[0].seq).requirements.instructors:
+                    first_bookings[key] = booking
+    additions = []
+    for step in steps:
+        earlier = (first_bookings.get(key, step.after) for key in section_keys_by_kind(step.after))
+        if any(booking.row < step.after.row and not _was_made_with(booking, step) for booking in earlier):
+            additions.append(step)
+    return additions
+
+
 def _compare_class(
-    history: RequestHistory, bookings: list[Booking], steps: list[BookingStep], now: Moment
+    history: RequestHistory, bookings: list[Booking], steps: list[BookingStep], now: Moment, added_rows: set[int]
 ) -> Iterator[ClassChange]:
     start, successions = steps[0].seq - 1, _successions(bookings)
-    # A new booking is news if it replaces or brings back a class, unless a list only names its first accounts.
+    # A new booking is news if it extends, replaces or brings back a class, unless a list only names its first accounts.
     known = {new.row for old, new in successions if old.requirements.instructors or not _import_of(new)}
     withdrawn_seq = min(filter(None, (_withdrawal_seq(history, each) for each in bookings)), default=steps[-1].seq)
     causes = [
         step
         for step in steps
-        if step.kind not in NEW_BOOKING_EVENTS or step.after.row in known or step.seq > withdrawn_seq
+        if step.kind not in NEW_BOOKING_EVENTS
+        or step.after.row in known
+        or step.after.row in added_rows
+        or step.seq > withdrawn_seq
     ]
     seqs = {step.seq for step in causes}
     # Any other new booking is compared with its first state.
@@ -170,7 +202,11 @@ class _Comparison(NamedTuple):
         coming = without_ended_meetings(state._replace(released=NEVER) if after.state == DENIED else state, self.now)
         old = taught_meetings(carry_instructors(before.requirements, after.requirements, after.calendar), self.account)
         new = taught_meetings(after.requirements, self.account)
-        return ClassChange(self.account, change, causes, coming.meetings & (new - old), coming.meetings & (old - new))
+        lost = coming.meetings & (old - new)
+        # `old` includes new meetings. They stand for the former ones only if the instructor keeps none of those.
+        if self._meetings(after) or not self._meetings(before):
+            lost &= unchanged_meetings(before.hours, after.hours)
+        return ClassChange(self.account, change, causes, coming.meetings & (new - old), lost)
 
     def _meetings(self, booking: Booking) -> Times:
         return without_ended_meetings(booking.to_state(), self.now).meetings

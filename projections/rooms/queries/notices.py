@@ -41,7 +41,8 @@ CANCELLED: Final = "cancelled"
 CHANGED: Final = "changed"
 HANDED_OVER: Final = "handed_over"
 
-_CHANGE_EVENTS: Final = frozenset(("Corrected", "Released", "Reinstated", "TermClosed", "TermDated"))
+_CHANGE_EVENTS: Final = frozenset(("Corrected", "Released", "Reinstated", "TermClosed", "TermDated", "ImportStarted"))
+"""An undo begins with `ImportStarted`, which reopens the denials that its import dismissed."""
 
 
 class Notice(NamedTuple):
