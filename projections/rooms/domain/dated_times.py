@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of, week_mask
 from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
+from projections.rooms.domain.placements import meeting_periods
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, is_weekly, times_within_term
 
 
@@ -35,7 +36,7 @@ class DatedTimes(NamedTuple):
 
     @property
     def periods(self) -> tuple[Period, ...]:
-        return self.times.periods()
+        return meeting_periods(self.hours, self.times)
 
     def occurrences(self) -> list[Occurrence]:
         """Return the date and hours of each meeting, in chronological order."""

@@ -72,7 +72,7 @@ def scheduled_among(history: RequestHistory, bookings: Iterable[PersonalBooking]
     bookings = list(bookings)
     superseded, scheduled = DenialTrace.around(history, bookings).superseded_meetings(), []
     for booking in bookings:
-        if booking.state == CONFIRMED or booking.past_placements:
+        if booking.state == CONFIRMED or (booking.release and booking.to_state().meetings):
             scheduled.append(booking)
         elif booking.row in superseded:
             denial = PersonalBooking(booking, booking.account, superseded[booking.row])

@@ -21,6 +21,7 @@ from projections.rooms.domain.meeting_times import (
     weeks_in,
 )
 from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
+from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import spans_overlapping
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
@@ -93,15 +94,16 @@ def _upcoming_times(when: DatedTimes, pattern: Hours, today: date) -> DatedTimes
     if pattern != hours and requested_times(calendar, pattern) & remaining_times == needed_times:
         hours = pattern
     elif has_weeks_per_meeting(hours) and is_weekly(hours):
-        hours = hours_from_spans(tuple(span for span in spans_of(hours) if needed_times.overlaps(Times((span,)))), True)
+        # A meeting of the pattern stays even if its last dates are cancelled, or it would seem to take place then.
+        current = {span[:2] for span in spans_of(pattern)} if pattern != hours else set()
+        spans = (span for span in spans_of(hours) if span[:2] in current or needed_times.overlaps(Times((span,))))
+        hours = hours_from_spans(tuple(spans), True)
     if placed_times == needed_times:
         return DatedTimes(Times.of(hours), hours, calendar)
     if not hours:
         return DatedTimes(when.stored, hours, calendar)
     meetings = (Times((span,)) for span in spans_of(hours))
-    stored_times = union(
-        meeting & when.stored if (meeting & needed_times) - placed_times else meeting
-        for meeting in meetings
-        if meeting.overlaps(placed_times)
-    )
+    stored_times = union(meeting for meeting in meetings if meeting.overlaps(placed_times))
+    if (stored_times & needed_times) - placed_times:  # dates will be shown, so each must be a whole, real meeting
+        stored_times -= whole_meetings(hours, stored_times - when.stored)
     return DatedTimes(stored_times, hours, calendar)
