@@ -197,14 +197,15 @@ def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
 
 
 def _requests_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[Booking]:
-    """Yield a term's requests from its first denial on, if their program's name lets them replace a denial."""
+    """Yield a term's requests from its first denial on, if their name or their origin lets them replace a denial."""
     if not (denials := list(history.bookings(term, [DENIED]))):
         return
     denied_names = {fold_for_search(denial.registered_names[0]) for denial in denials}
     prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
     programs = {name for name in history.programs.values() if fold_for_search(name) in prefixes}
     for booking in history.bookings(term, (DENIED, CONFIRMED, RELEASED), after=denials[0].number - 1):
-        if booking.program in programs or booking.requirements.further_names:
+        requirements = booking.requirements
+        if booking.program in programs or requirements.further_names or "replaces" in dict(requirements.origin):
             yield booking
 
 
