@@ -138,8 +138,9 @@ class _Reopening:
             return NEVER
         # A closure from today also moves the earlier days of a section that has no meeting times or has not met yet.
         scope = self._correction_builder.date_scope
-        earlier_days = scope.for_request(booking.requirements, self._correction_builder.calendar).times - scope.times
-        return times | (available_times & earlier_days)
+        own_times = scope.for_request(booking.requirements, self._correction_builder.calendar).times
+        ended_today = whole_meetings(hours, scope.times - own_times) - whole_meetings(hours, own_times)
+        return (times - ended_today) | (available_times & (own_times - scope.times))
 
     def _mark_occupied(self, room: str, times: Times) -> None:
         for part in self._correction_builder.parts_of(room):
