@@ -51,6 +51,15 @@ class _NameType(click.types.StringParamType):
         return normalize_nfc(super().convert(value, param, ctx))
 
 
+class _NonEmptyName(_NameType):
+    """A name whose absence widens a change. An unset shell variable must not be taken for that."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        if value == "":
+            self.fail("it is empty; give a name, or leave it out", param, ctx)
+        return super().convert(value, param, ctx)
+
+
 def _find_default_directory(context: click.Context, _: click.Parameter, directory: Path) -> Path:
     """Let the default `--dir` also work inside that directory, where `up` would otherwise create a second cluster."""
     if context.get_parameter_source("directory") != ParameterSource.DEFAULT or os.path.lexists(directory):
@@ -60,6 +69,7 @@ def _find_default_directory(context: click.Context, _: click.Parameter, director
 
 
 NAME = _NameType()
+NON_EMPTY_NAME = _NonEmptyName()
 DIRECTORY = _NonEmptyPath(file_okay=False, path_type=Path)
 FILE = _NonEmptyPath(dir_okay=False, path_type=Path)
 FILE_THERE = click.Path(exists=True, dir_okay=False, path_type=Path)

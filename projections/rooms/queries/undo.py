@@ -113,6 +113,8 @@ def inverse_of(
     base = CorrectPlacements(transaction_id, term.name, actor, reason)
     period = times_between(history.moment(seq), now, term.calendar_at(history.seq))
     steps = [step for step in history.steps_at(seq) if step.kind != DISMISSED]
+    if not steps and "dismissed" in dict(note.body) and not any(each.seq == seq for each in term.closure_changes):
+        raise UndoRefused(f"event {seq} is a dismissal, which cannot be undone; request the room again instead")
     if now is not None and any(map(_skips_ended_meetings, steps)):
         raise MeetingsEnded(f"event {seq} left out the meetings that had ended when its booking was reinstated")
     whole_reversals = [_build_reversal(step, period) for step in steps]

@@ -17,7 +17,7 @@ from ops.commands.rooms.operator_requests import FACULTY_ID, as_option, principa
 from ops.commands.rooms.options.correction_scope import ScopeOptions, scope_options
 from ops.commands.rooms.options.read_position import read_position_option, read_position_retry_option
 from ops.commands.terminal.abbreviations import expand_abbreviated_id, may_be_abbreviated
-from ops.commands.terminal.options import NAME, cluster_options
+from ops.commands.terminal.options import NAME, NON_EMPTY_NAME, cluster_options
 from ops.commands.terminal.output import output_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
@@ -42,7 +42,7 @@ from projections.rooms.history.store import CONFIRMED, RELEASED, RequestHistory
     metavar="ID",
     help="The faculty that owns the transaction.",
 )
-@click.option("--room", type=NAME, help="Release only this room and keep the others.")
+@click.option("--room", type=NON_EMPTY_NAME, help="Release only this room and keep the others.")
 @click.option("--term", type=NAME, help="With --room: the term (default: the transaction's).")
 @scope_options
 @click.option("--reason", type=NAME, required=True, help="The reason, which is recorded in the log.")

@@ -25,7 +25,7 @@ from ops.commands.rooms.options.correction_scope import ScopeOptions, option_gro
 from ops.commands.rooms.options.meeting_times import parse_hours_option
 from ops.commands.rooms.options.read_position import read_position_option
 from ops.commands.terminal.confirmation import ask_confirmation, yes_option
-from ops.commands.terminal.options import NAME, cluster_options
+from ops.commands.terminal.options import NAME, NON_EMPTY_NAME, cluster_options
 from ops.commands.terminal.output import output_option
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
@@ -89,7 +89,7 @@ _allow_unplaced = click.option(
 
 @click.command()
 @click.argument("room", type=NAME)
-@click.argument("to", metavar="[OTHER]", type=NAME, required=False)
+@click.argument("to", metavar="[OTHER]", type=NON_EMPTY_NAME, required=False)
 @click.option("--when", metavar="HOURS", help="Move only the sections that meet at these hours, such as 'Tu 10-12'.")
 @_allow_unplaced
 @_term
