@@ -37,6 +37,7 @@ COMPUTING = (
     "tests/simulation/",
     "tests/crash/",
     "tests/packaging/",
+    "tests/laws/",
     "tests/property/",
     "tests/replay/",
     "tests/unit/ops/",

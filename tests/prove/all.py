@@ -38,6 +38,7 @@ PROOFS: Final = {
     "bookings": Proof("python -m tests.property.bookings.histories --count", 100_000),
     "booking_edits": Proof("python -m tests.property.bookings.edits --count", 20_000, least=11),
     "past_meetings": Proof("python -m tests.property.bookings.whole_terms --count", 10_000, least=40),
+    "laws": Proof("python -m tests.prove.laws --count", 500),
     "replay": Proof("python -m tests.prove.replay --count", 100),
     "failing_servers": Proof("python -m tests.links.failing_servers --count", 56),
     "kill_primary": Proof("aulario drill kill-primary --cycles", 300, least=30),  # enough for a median

@@ -2,24 +2,42 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import replace
 from datetime import datetime
+from pathlib import Path
+from typing import NamedTuple
 from unittest.mock import patch
 from uuid import uuid4
 
 from es.replication.fold import Fold
-from nodes.rooms.wire.schema import ProgramRequest
+from nodes.config.cluster import single_host_config
+from nodes.rooms.client.routing import SenderIdentity
+from nodes.rooms.client.sender import Sender
+from nodes.rooms.principals import faculty, principal
+from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
 from ops.lists.requests import read_requests
+from ops.log.logged_settings import logged_settings_from_history
+from ops.services.imports.bulk_submit import BulkSubmission
+from ops.services.imports.errors import ImportInterrupted
 from ops.services.imports.import_preview import unreadable_row_sections
 from ops.services.imports.import_results import ImportReport
 from ops.services.imports.import_undo import plan_undo
 from ops.services.imports.term_for_import import inherit_denied_row_origin, read_import_history, term_details
-from ops.text.reasons import ROW_CHANGED, ROW_MISSING
+from ops.services.imports.undo_sending import UndoPreview, send_undo
+from ops.services.plans import Actor
 from ops.text.translations import get_translations
-from projections.rooms.commands import Amendment, CorrectPlacements, Proposal, Release, SetTermDates, TermChangeResult
+from projections.rooms.commands import (
+    Amendment,
+    CorrectPlacements,
+    Proposal,
+    Release,
+    Reserve,
+    SetTermDates,
+    TermChangeResult,
+)
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import DirectoryActivated
-from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -28,10 +46,49 @@ from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportOptions, ImportPreview
 from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.placements import PlacementQuery
+from tests.laws.memory_server import MemoryConnection
 from tests.unit.rooms.planning.campus import ROOMS, TERM, campus
 
 HEADER = "Course,Section,Students,Hours,Needs\n"
 FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", get_translations("en")
+_CONFIG = replace(single_host_config(Path("unused"), cluster_id="campus", faculties=0), security="none")
+
+
+class _Connection(MemoryConnection):
+    """Requests rooms as the faculties do, because the primary cannot number programs before its activation."""
+
+    def __init__(self, registrar, config, answers_releases):
+        super().__init__(registrar.driver, config, principal(OPERATOR))
+        self._programs, self._answers_releases = registrar.programs, answers_releases
+
+    def start_calls(self, calls):
+        for call in calls:
+            if isinstance(call.request, ReleaseRequest) and not self._answers_releases:
+                call.on_done(None)
+            else:
+                is_booking = isinstance(call.request, Reserve)
+                self.principal = faculty(call.request.faculty_id) if is_booking else principal(OPERATOR)
+                super().start_calls([call])
+
+    def _booking_call(self, submission, message, started_us):
+        program_id = self._programs.setdefault(message.program, len(self._programs) + 1)
+        return super()._booking_call(submission, message._replace(by_name=False, program_id=program_id), started_us)
+
+
+class _DriverLog(NamedTuple):
+    registrar: Registrar
+
+    def query(self, read):
+        return read(self.registrar.history)
+
+    def query_after(self, read, _receipt):
+        return self.query(read)
+
+    def state(self):
+        state = Fold([self.registrar.driver.machine])
+        for batch in self.registrar.driver.batches:
+            state.apply(batch)
+        return state
 
 
 class Registrar:
@@ -79,12 +136,32 @@ class Registrar:
         return preview
 
     def send(self, rows, header=HEADER, *, releases=True, **options):
-        """Send the steps of an import preview, checking that no section that had a room is ever left without one."""
-        preview = self.preview(rows, header, **options)
-        self.import_id = f"import after {self.seq}"
-        with self.attributed(Attribution(import_id=self.import_id)):
-            self._send_steps(preview, releases)
+        """Send an import as previewed, checking that no listed section loses its room.
+
+        Without `releases`, it is interrupted before it releases a booking that it has replaced.
+        """
+        preview, sender = self.preview(rows, header, **options), self._sender(answers_releases=releases)
+        withdrawn_ids = {booking.transaction_id for booking in preview.withdrawn_bookings}
+        names_before = self.names(without=withdrawn_ids)
+        submission = BulkSubmission(preview.imported_requests, TERM, sender, preview, operator=principal(OPERATOR))
+        submission.start()
+        self.import_id = submission.import_id
+        with nullcontext() if releases else suppress(ImportInterrupted):
+            submission.send()
+            assert submission.is_complete, (submission.mismatches, submission.move_refusal)
+        assert not submission.mismatches
+        is_renamed = any(change.field == "sections" for row in preview.rows for change in row.changes)
+        assert names_before <= self.names() or is_renamed
         return preview
+
+    def undo(self, now=None):
+        """Undo the latest import, and return the changes that are left alone."""
+        log, actor = _DriverLog(self), Actor.with_key(principal(OPERATOR))
+        imported = import_changes(self.history, self.import_id, now)
+        plan = plan_undo(log.state(), imported, dict.fromkeys(FACULTIES, OPERATOR))
+        preview = UndoPreview(imported, self.seq, plan, whole_term=now is None)
+        assert send_undo(log, self._sender(), actor, preview, lambda *_: None).refused == []
+        return plan.skipped_changes
 
     @contextmanager
     def attributed(self, attribution):
@@ -95,16 +172,9 @@ class Registrar:
         with patch.object(self.driver, "decide", decide_attributed):
             yield
 
-    def undo(self, now=None):
-        """Undo the latest import, and return the changes that are left alone."""
-        state = Fold([self.driver.machine.fresh()])
-        for batch in self.driver.batches:
-            state.apply(batch)
-        plan = plan_undo(state, import_changes(self.history, self.import_id, now), dict.fromkeys(FACULTIES, OPERATOR))
-        with self.attributed(Attribution(undone_import_id=self.import_id)):
-            for step in plan.steps:
-                assert step.refused_changes(self.driver.do(step.command)) == []
-        return plan.skipped_changes
+    def _sender(self, *, answers_releases=True):
+        config = replace(_CONFIG, logged=logged_settings_from_history(self.history)._replace(faculties=FACULTIES))
+        return Sender(config, SenderIdentity(), _Connection(self, config, answers_releases))
 
     def place_by_hand(self, transaction_id, *, classrooms=1, since="", **values):
         """Request a denied row again with other values, as the form does. Return the result."""
@@ -115,32 +185,6 @@ class Registrar:
         faculty_id = history.requester_of(row).faculty_id
         requirements = inherit_denied_row_origin(history, history.decided[row], faculty_id, request).fit
         return self._reserve(f"by hand {self.seq}", (0, "", faculty_id, request.program, classrooms, 0), requirements)
-
-    def _send_steps(self, preview, releases):
-        for transaction_id, faculty_id, *_, is_denied in preview.withdrawn_bookings:
-            if is_denied:
-                self.correct(ROW_MISSING, dismisses=((faculty_id, transaction_id),))
-            else:
-                self.driver.do(Release(transaction_id, faculty_id, OPERATOR, ROW_MISSING, preview.since, "", True))
-        names_before = self.names()
-        for batch in preview.amendments:
-            self.correct(ROW_CHANGED, amendments=tuple(batch), since=preview.since)
-        for index, released in preview.replacements:
-            self.request(preview.rows[index], preview.since)
-            for correction in preview.rows[index].exceptions:
-                self.apply(correction, preview.since)
-            for old in released if releases else ():
-                self.driver.do(
-                    Release(old.transaction_id, old.faculty_id, OPERATOR, ROW_CHANGED, preview.since, "", True)
-                )
-        for correction in preview.room_changes:
-            self.apply(correction, preview.since)
-        if changes := tuple(move.change for move in preview.moves):
-            self.correct("list", changes=changes, since=preview.since)
-        for index in (*preview.first, *preview.planned, *preview.last):
-            assert self.request(preview.rows[index], preview.since) == preview.rows[index].result
-        is_renamed = any(change.field == "sections" for row in preview.rows for change in row.changes)
-        assert names_before <= self.names() or is_renamed
 
     def request(self, row, since=""):
         request = row.request
@@ -187,10 +231,6 @@ class Registrar:
         answer = self.driver.do(CorrectPlacements(str(uuid4()), TERM, OPERATOR, reason, **fields))
         assert isinstance(answer, TermChangeResult), answer
 
-    def apply(self, correction, since):
-        fields = {name: getattr(correction, name) for name in ("changes", "amendments", "at", "exact")}
-        self.correct(ROW_CHANGED, since=since, **fields)
-
     def amend(self, index, **values):
         """Change the booking of a row of the latest import by hand."""
         self.correct("by hand", amendments=(Amendment(1, self.report.rows[index].transaction_id, **values),))
@@ -205,8 +245,9 @@ class Registrar:
     def sections(self):
         return PlacementQuery(self.history, TERM).sections
 
-    def names(self):
-        return {name for section in self.sections() if section.placements for name in section.names}
+    def names(self, without=()):
+        sections = [section for section in self.sections() if section.transaction_id not in without]
+        return {name for section in sections if section.placements for name in section.names}
 
     def rooms(self):
         return [

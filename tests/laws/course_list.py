@@ -1,0 +1,105 @@
+"""A list of courses or exams as plain data, and what its rows ask for, without the importer's arithmetic."""
+
+from __future__ import annotations
+
+import csv
+from collections import defaultdict
+from datetime import date, timedelta
+from io import StringIO
+from itertools import product
+from typing import NamedTuple
+
+from tests.laws.campus import FIRST_DAY
+from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, section_of
+
+WEEKDAYS, WEEK_COUNT = ("Mo", "Tu", "We", "Th", "Fr"), 6
+ASPECTS_OF_COLUMN = {
+    "Hours": (TIME, ROOM, PEOPLE, SIZE), "Weeks": (TIME, ROOM, PEOPLE, SIZE), "Date": (TIME, ROOM, PEOPLE, SIZE),
+    "Students": (SIZE, ROOM), "accounts": (PEOPLE,), "Instructor": (DETAILS,), "Course": (DETAILS,),
+    "Title": (DETAILS,), "Room": (ROOM,), "Needs": (ROOM,), "Labs": (ROOM,), "Faculty": (ROOM,),
+    "Taught with": (ROOM, SIZE, DETAILS, PEOPLE), "Section": (), "CRN": (), "Status": (),
+}  # fmt: skip
+
+
+def times_of(hours, weeks=""):
+    """Return the day, start and end of each meeting at hours such as `Mo We 8-10`, in weeks such as `1-3`."""
+    *days, clock = hours.split()
+    parts = (text.partition(":") for text in clock.split("-"))
+    start, end = (int(hour) * 60 + int(minute or 0) for hour, _, minute in parts)
+    if days[0] not in WEEKDAYS:
+        return {(date.fromisoformat(days[0]), start, end)}
+    numbers = list(map(int, weeks.split("-"))) if weeks else [1, WEEK_COUNT]
+    mondays = [FIRST_DAY + timedelta(weeks=week - 1) for week in range(numbers[0], min(numbers[-1], WEEK_COUNT) + 1)]
+    return {(monday + timedelta(WEEKDAYS.index(day)), start, end) for monday in mondays for day in days}
+
+
+def times_of_row(row):
+    return times_of(f"{row.get('Date', '')} {row['Hours']}", row.get("Weeks", ""))
+
+
+def is_short(row):
+    return len({day.isocalendar().week for day, _, _ in times_of_row(row)}) <= 3
+
+
+def overlap(one, other):
+    """Return whether two rows meet at the same time."""
+    pairs = product(times_of_row(one), times_of_row(other))
+    return any(first[0] == second[0] and first[1] < second[2] and second[1] < first[2] for first, second in pairs)
+
+
+def section_of_row(row):
+    return section_of(f"{row['Course']} {row['Section']}", row.get("Title"))
+
+
+class CourseList(NamedTuple):
+    """`rows` may have values that `columns` leaves out. `options` are those of `aulario import`."""
+
+    rows: list[dict]
+    columns: list[str]
+    options: list[str]
+
+    @property
+    def kind(self):
+        return "exams" if "Date" in self.columns else "classes"
+
+    @property
+    def text(self):
+        text = StringIO()
+        writer = csv.DictWriter(text, self.columns, extrasaction="ignore", lineterminator="\n")
+        writer.writeheader()
+        writer.writerows(self.rows)
+        return text.getvalue()
+
+    @property
+    def sections(self):
+        """The rows that ask for a room, by section, as they are in the file."""
+        sections = {}
+        for row in self.rows:
+            cells = {column: row.get(column, "") for column in self.columns}
+            if cells.get("Status") != "Cancelled":
+                sections.setdefault(section_of_row(cells), []).append(cells)
+        return sections
+
+    def conflicts_in(self, outcome):
+        """Return the reason for each conflict that an import of this list reports, by section."""
+        conflicts = (result for result in outcome.rows if result["change"] == "conflicting")
+        return {section_of_row(self.rows[result["line"] - 2]): result.get("reason") for result in conflicts}
+
+    def possible_partners(self, section):
+        """Return the listed sections that could be cross-listed with this one, including itself."""
+        links = defaultdict(set)
+        for name, rows in self.sections.items():
+            for row, column in product(rows, ("Room", "Taught with")):
+                links[name].update([(row["Hours"], row[column])] if row.get(column) else ())
+        return {section} | {name for name in self.sections if links[name] & links[section]}
+
+
+def changed_aspects(old_rows, new_rows):
+    """Return the aspects that a section's changed cells name. A column that is left out names none."""
+    aspects = set()
+    for column in new_rows[0]:
+        # A value belongs to the meetings of its row.
+        old, new = (sorted((row["Hours"], str(row.get(column))) for row in rows) for rows in (old_rows, new_rows))
+        if old != new:
+            aspects.update(ASPECTS_OF_COLUMN[column])
+    return aspects

@@ -1,0 +1,462 @@
+"""The violations that are allowed, each with a narrow condition and its reason.
+
+A condition looks only at what users did, and at the timetables. It never trusts what the product reported, because a
+false report would then excuse itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import timedelta
+from itertools import combinations, permutations, product
+from typing import NamedTuple
+
+from tests.laws.campus import SEATS
+from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
+from tests.laws.free_rooms import free_rooms
+from tests.laws.story import UNDOS
+from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, differences, partners_of
+
+NEW_BOOKINGS = "book", "book_exam", "hold", "accept_offer"
+
+
+class Exemption(NamedTuple):
+    """`applies` takes a `Case`. The tester cannot follow a term past an exemption that `ends_history`."""
+
+    laws: list[str]
+    reason: str
+    applies: Callable
+    ends_history: bool
+    is_known_fault: bool
+
+
+EXCEPTIONS = []
+
+
+def allows(laws, reason, *, ends_history=False, is_known_fault=False):
+    """Add a condition to the table. `laws` has keys of `LAWS` and `SAMPLED_LAWS`."""
+    return lambda applies: EXCEPTIONS.append(Exemption(laws.split(), reason, applies, ends_history, is_known_fault))
+
+
+def known_fault(laws, reason, *, ends_history=True):
+    """Like `allows`, for behavior that is wrong. `saved/unfixed` has a history for each."""
+    return allows(laws, reason, ends_history=ends_history, is_known_fault=True)
+
+
+class Case:
+    """A violation and its step. For an import, `rows` are the section's, and `former_rows` those that it had before."""
+
+    def __init__(self, change, violation):
+        self.change, self.story, self.kind, self.step = change, change.story, change.kind, change.step
+        self.text, self.section, self.subject = violation
+        self.aspect = getattr(self.subject, "aspect", self.subject)
+        self.listed = listed = change.action.listed
+        self.options, self.columns = (listed.options, listed.columns) if listed else ((), ())
+        self.rows = self.listed_rows(self.section)
+        self.former_rows = self.story.rows.get(self.section, [])
+        sides = change.before, change.after
+        self.before, self.after = ([each for each in side if each.section == self.section] for side in sides)
+        self.partners = partners_of({self.section}, *sides) - {self.section}
+        self.sections = partners_of(listed.possible_partners(self.section) if listed else {self.section}, *sides)
+        """The section, and those with which it is or could be cross-listed."""
+
+    @property
+    def class_rows(self):
+        return [row for section in self.sections for row in self.listed_rows(section)]
+
+    @property
+    def class_size(self):
+        listed = self.listed.sections
+        return sum(max(row.get("Students") or 0 for row in listed[each]) for each in self.sections & listed.keys())
+
+    @property
+    def was_edited(self):
+        return self.listed and any(self.story.edits.get(section) for section in self.sections)
+
+    @property
+    def has_parallel_rows(self):
+        return any(overlap(*pair) for rows in (self.rows, self.former_rows) for pair in combinations(rows, 2))
+
+    @property
+    def lacked_room_that_day(self):
+        return any(not each.rooms for each in self.before if each.day == self.subject.day)
+
+    @property
+    def shares_room(self):
+        one, other = self.subject
+        return set(one.rooms) & set(other.rooms)
+
+    def listed_rows(self, section):
+        return self.listed.sections.get(section, []) if self.listed else []
+
+    def booking_before(self, meeting):
+        return self.story.campus.history.booking_by_number(meeting.number).at(self.change.first_seq - 1)
+
+    def free_rooms(self, rows, *, is_lab, needs, is_own_room_free=True):
+        """Rows are applied one by one, so a room that another row vacates may become free too late."""
+        today = self.story.today
+        times = {time for row in rows for time in times_of_row(row) if time[0] >= today or _states_weeks(row)}
+        occupied = [*self.change.before, *self.change.after]
+        ignored = {self.section} if is_own_room_free else ()
+        return free_rooms(self.change, times, occupied, ignored=ignored, is_lab=is_lab, needs=needs)
+
+
+def _states_weeks(row):
+    return row.get("Weeks") or row.get("Date")
+
+
+# -- Only what is named changes
+
+
+@allows("named", "cross-listed sections change together")
+def _(case):
+    action = case.change.action
+    return any(action.aspects.get(partner) for partner in case.partners) and action.covers(case.subject.day)
+
+
+@allows("named", "a swap moves the other class's overlapping meetings")
+def _(case):
+    if case.kind != "swap_meeting" or case.aspect != ROOM or not case.change.action.covers(case.subject.day):
+        return False
+    own = [each for each in case.change.before if each.section in case.change.action.aspects]
+    return any(one.overlaps(*each.time) for one in own for each in case.before if each.day == case.subject.day)
+
+
+@allows("named again", "--move may move any class")
+def _(case):
+    return "--move" in case.options and case.aspect == ROOM
+
+
+@allows("named", "a closure rejects pending requests")
+def _(case):
+    return case.kind == "close_room" and any(case.booking_before(each).is_pending_request for each in case.before)
+
+
+@allows("named", "refused and undone rows are retried")
+def _(case):
+    return case.listed and case.sections & case.listed.sections.keys() - case.story.followed
+
+
+@allows("named", "--replace overrides edits by hand")
+def _(case):
+    return "--replace" in case.options and case.was_edited
+
+
+@allows("named", "imports and their undos may partly succeed")
+def _(case):
+    return "import" in case.kind and not case.section and case.change.outcome.status == 1
+
+
+@allows("named", "a denied request awaits a decision")
+def _(case):
+    changed = set(case.change.before) ^ set(case.change.after)
+    return case.kind in NEW_BOOKINGS and not case.section and not any(each.rooms for each in changed)
+
+
+# -- The past and cancellations
+
+
+@allows("past", "names and details, such as an exam's headcount, apply to all meetings")
+def _(case):
+    return case.aspect == DETAILS or (case.aspect == SIZE and any(each.rooms[1:] for each in case.before))
+
+
+@allows("past", "a date that the user names may be over")
+def _(case):
+    if case.kind == "change_last_day":
+        return str(case.subject.day) > case.step["meeting"][1]
+    return case.change.action.first and case.change.action.covers(case.subject.day)
+
+
+@allows("past", "a row's weeks may be over")
+def _(case):
+    is_new_request = case.aspect == TIME or case.lacked_room_that_day
+    return case.listed and is_new_request and any(map(_states_weeks, case.class_rows))
+
+
+@allows("past", "imports and new bookings include all of today")
+def _(case):
+    return (case.listed or case.kind in NEW_BOOKINGS) and case.subject.day == case.story.today
+
+
+@allows("past", "an undo reverses what its change did to the past")
+def _(case):
+    if not (undone := case.story.undoable.get(UNDOS.get(case.kind))):
+        return False
+    old, new = ([each for each in side if each.has_ended(undone.now)] for side in (undone.before, undone.after))
+    return case.subject[:2] in [difference[:2] for difference in differences(old, new)]
+
+
+@allows("past", "a class that returns to Today has its past meetings again, without a room")
+def _(case):
+    old, new = ([each for each in side if each.day == case.subject.day] for side in (case.before, case.after))
+    return case.kind in ("undo_import", "undo_offer") and not old and not any(each.rooms for each in new)
+
+
+@allows("cancelled", "the user brings the meeting back")
+def _(case):
+    return case.kind in (*NEW_BOOKINGS, "restore", "reschedule", "undo_correction") and case.change.action.covers(
+        case.subject.day
+    )
+
+
+@allows("cancelled", "a new parallel group has no cancellations")
+def _(case):
+    return case.listed and case.has_parallel_rows
+
+
+# -- Classes that are booked twice, mail and listings
+
+
+@allows("twice", "a user may book a section again by hand")
+def _(case):
+    return not case.listed and case.kind != "undo_import" and not case.shares_room
+
+
+@allows("twice", "overlapping rows are parallel groups")
+def _(case):
+    return case.has_parallel_rows and not case.shares_room
+
+
+@allows("twice", "a section's lab is another class than its lecture")
+def _(case):
+    kinds = {bool(row.get("Labs")) for row in (*case.rows, *case.story.earlier_rows[case.section])}
+    return "Labs" in case.columns and len(kinds) > 1 and not case.shares_room
+
+
+@allows("mail", "a first booking is no news, nor are a booking's first accounts from a list")
+def _(case):
+    numbers = {each.number for each in case.after if case.subject in each.people}
+    former = [each for each in case.before if each.number in numbers]
+    has_first_accounts = case.listed and former and not any(each.people for each in former)
+    keys = {(case.section, case.story.campus.history.booking_by_number(number).faculty_id) for number in numbers}
+    is_first = case.kind in ("book", "book_exam", "hold") or keys - case.story.taught
+    return case.text.startswith("no mail") and (is_first or has_first_accounts)
+
+
+@allows("mail", "one's own action is no news")
+def _(case):
+    return case.change.lecturer == case.subject
+
+
+@allows("mail", "requesters hear of any change")
+def _(case):
+    named = (each for each in case.change.before if each.section in case.change.action.aspects)
+    return case.text.startswith("needless") and any(case.booking_before(each).owner == case.subject for each in named)
+
+
+@allows("outputs", "a booking's meetings without a gap between them form one period")
+def _(case):
+    pairs = permutations((each for each in case.change.after if each.day == case.subject), 2)
+    return any(one.number == other.number and one.end == other.start for one, other in pairs)
+
+
+# -- Undo and progress
+
+
+@allows("undo", "a dismissal cannot be undone")
+def _(case):
+    return case.kind == "dismiss"
+
+
+@allows("undo", "a list that is repeated within 12 hours is one import")
+def _(case):
+    story, earlier = case.story, case.story.undoable.get("import")
+    if not (case.listed and earlier) or story.now - earlier.now >= timedelta(hours=12):
+        return False
+    return all(
+        story.options.get(name) == case.options
+        and case.change.wanted_times(rows) == case.change.wanted_times(story.rows[name])
+        for name, rows in case.listed.sections.items()
+    )
+
+
+@allows("undo", "a restored meeting that had no room gets one")
+def _(case):
+    return case.text.startswith("after restoring") and case.lacked_room_that_day
+
+
+@allows("undo", "a moved meeting is restored at its original time")
+def _(case):
+    moved = [[section, str(day), start] for section, day, start, _ in case.story.moved]
+    return case.text.startswith("after restoring") and case.step["meeting"] in moved
+
+
+@allows("effect", "the same list of accounts is no change, even if it has only a substitute")
+def _(case):
+    if case.kind != "hand_over" or case.step["scope"]:
+        return False
+    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
+    return any(case.booking_before(each).requirements.accounts == (case.step["person"],) for each in own)
+
+
+@allows("seats", "the user gives up the room, or names one that is too small")
+def _(case):
+    names_room = case.step.get("room") in (*case.change.action.words, *case.change.action.call)
+    return names_room or case.kind in ("release_room", "undo_offer", *UNDOS)
+
+
+@allows("effect conflict complete last_list", "an edit by hand stays")
+def _(case):
+    return case.was_edited
+
+
+@allows("effect last_list", "no room is free for the row")
+def _(case):
+    if not case.rows:
+        return False
+    rows, history = case.class_rows, case.story.campus.history
+    meetings = [each for each in (*case.change.before, *case.change.after) if each.section in case.sections]
+    bookings = [history.booking_by_number(number) for number in {each.number for each in meetings}]
+    # Bookings keep the values of the columns that a list omits.
+    size = max([case.class_size, *(each.requirements.seats for each in bookings if "Students" not in case.columns)])
+    needs = any(row.get("Needs") for row in rows) or any(each.requirements.needs for each in bookings)
+    kinds = {bool(row.get("Labs")) for row in rows}
+    kinds |= {bool(each.parameters.labs) for each in bookings if "Labs" not in case.columns}
+    # A replacement is requested while the old booking still has its room.
+    is_amended = len(rows) == 1 and all(each.faculty_id == rows[0]["Faculty"] for each in bookings)
+    options = (case.free_rooms(rows, is_lab=is_lab, needs=needs, is_own_room_free=is_amended) for is_lab in kinds)
+    return any(all(SEATS[room] < size for room in rooms) for rooms in options)
+
+
+@allows("effect conflict", "the named room is unavailable")
+def _(case):
+    for row in case.class_rows if "--keep-rooms" in case.options else ():
+        rooms = case.free_rooms([row], is_lab=bool(row.get("Labs")), needs=row.get("Needs"))
+        if row.get("Room") and (row["Room"] not in rooms or SEATS[row["Room"]] < case.class_size):
+            return True
+    return False
+
+
+@allows("effect", "only --again retries an unchanged row that got no room")
+def _(case):
+    was_denied = not all(each.rooms for each in case.change.coming(case.before))
+    rows = [{column: value for column, value in row.items() if column != "Room"} for row in case.rows]
+    is_unchanged = rows and case.former_rows and not changed_aspects(case.former_rows, rows)
+    return was_denied and is_unchanged and "--again" not in case.options
+
+
+@allows("effect conflict", "without --release-missing, the absent parts and members of a class stay")
+def _(case):
+    if not case.rows or "--release-missing" in case.options:
+        return False
+    has_parts = len({each.number for each in case.change.coming(case.before)}) > 1
+    lacks_part = has_parts and {each.time for each in case.change.coming(case.before)} > case.change.wanted_times(
+        case.rows
+    )
+    return lacks_part or case.partners - case.listed.sections.keys()
+
+
+@allows("conflict", "an import does not change a class that is over")
+def _(case):
+    return case.before and not case.change.coming(case.before)
+
+
+@allows("effect conflict last_list", "a row with a new name and new times may be another course")
+def _(case):
+    coming = case.change.coming(case.before)
+    has_new_name = case.rows and any(not each.details[0].startswith(case.rows[0]["Course"] + " ") for each in coming)
+    return has_new_name and {each.time for each in coming} != case.change.wanted_times(case.rows)
+
+
+@allows("named effect conflict last_list mail twice", "a list covers only its own faculties", ends_history=True)
+def _(case):
+    former = {case.booking_before(each).faculty_id for each in case.change.coming(case.before) or case.before}
+    return case.rows and former - {row["Faculty"] for row in case.listed.rows}
+
+
+@allows("last_list", "bookings keep the values of an omitted column")
+def _(case):
+    column = {SIZE: "Students", PEOPLE: "accounts", TIME: "Weeks"}[case.aspect]
+    return column not in case.columns and any(case.story.had_value(each, column) for each in case.sections)
+
+
+@allows(
+    "named past twice mail effect conflict complete last_list", "a short course counts as an exam", ends_history=True
+)
+def _(case):
+    listed = case.listed.sections if case.listed else {}
+    name = case.section.removesuffix(" exam")
+    are_short = [is_short(row) for row in (*listed.get(name, ()), *case.story.earlier_rows[name])]
+    is_mixed_up = f"{name} exam" in (*listed, *case.story.rows) or not all(are_short) or (listed and not case.rows)
+    has_only_short_rows = listed and "Date" not in case.columns and all(map(is_short, case.listed.rows))
+    return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
+
+
+# -- Known faults of resent lists
+
+
+@known_fault("named twice effect conflict complete seats again last_list", "a list cannot regroup its classes")
+def _(case):
+    now = case.story.now
+    numbers = [{each.number for each in side if not each.has_ended(now)} for side in (case.before, case.after)]
+    kinds_of_row = {(row.get("Room"), row.get("Weeks"), row.get("Labs")) for row in case.rows}
+    is_divided = max(map(len, numbers)) > 1 or len(kinds_of_row) > 1 or (case.rows[1:] and "--apart" in case.options)
+    return case.listed and (len(case.sections) > 1 or is_divided or case.has_parallel_rows)
+
+
+@known_fault("mail", "mail does not follow parallel or cross-listed classes that a list regroups", ends_history=False)
+def _(case):
+    was_cross_listed = "--cross-listed" in case.options and case.story.had_value(case.section, "Taught with")
+    return "import" in case.kind and (case.has_parallel_rows or len(case.sections) > 1 or was_cross_listed)
+
+
+@known_fault("effect", "a class does not move to a room that is named or free later", ends_history=False)
+def _(case):
+    return case.aspect == ROOM and case.former_rows and all(each.rooms for each in case.change.coming(case.after))
+
+
+@known_fault("named twice mail effect last_list", "a row with new times loses its lab if the column is omitted")
+def _(case):
+    is_omitted = case.rows and "Labs" not in case.columns and case.story.had_value(case.section, "Labs")
+    return is_omitted and TIME in case.change.action.aspects[case.section]
+
+
+@known_fault("named past mail complete", "a new class takes the booking of its exam at the same hours")
+def _(case):
+    name = case.section.removesuffix(" exam")
+    rows = {**case.story.rows, **case.listed.sections} if case.listed else {}
+    pairs = product(rows.get(name, ()), rows.get(f"{name} exam", ()))
+    return any(overlap(row, exam) for row, exam in pairs)
+
+
+@known_fault("past", "the replacement of a class that was ended by hand books past meetings")
+def _(case):
+    return case.rows and case.was_edited and not case.change.coming(case.before) and case.aspect == TIME
+
+
+@known_fault("complete", "a faculty whose rows are all cancelled is taken for absent", ends_history=False)
+def _(case):
+    listed_faculties = {rows[0]["Faculty"] for rows in case.listed.sections.values()}
+    return not case.rows and case.former_rows[0]["Faculty"] not in listed_faculties
+
+
+@known_fault("outputs", "a renamed class without a room stays in its former lecturer's feed", ends_history=False)
+def _(case):
+    sections = {each.section for each in case.change.after if case.subject in each.people and not each.rooms}
+    return any(
+        len({row["Course"] for row in (*case.story.earlier_rows[name], *case.listed_rows(name))}) > 1
+        for name in sections
+    )
+
+
+@known_fault("export", "an export does not describe an edited, divided or shared class exactly", ends_history=False)
+def _(case):
+    namesakes = [each for each in case.change.after if each.section[:6] == case.section[:6]]
+    is_renamed = any("istry" in each.details[0] for each in namesakes)
+    is_divided = len({each.number for each in namesakes}) > 1 or any(each.rooms[1:] for each in namesakes)
+    return case.partners or is_renamed or is_divided or case.story.edits.get(case.section)
+
+
+# -- Known faults of exams' rooms
+
+
+@known_fault("seats", "an exam gets several rooms only from the form", ends_history=False)
+def _(case):
+    return case.section.endswith(" exam")
+
+
+@known_fault("undo", "the command cannot restore a booking's only meeting", ends_history=False)
+def _(case):
+    numbers = {each.number for each in case.before} - {each.number for each in case.after}
+    return case.text.startswith("after restoring") and numbers

@@ -1,0 +1,254 @@
+"""Draw steps. Each history enables some features, and aims most of its steps at one section."""
+
+from __future__ import annotations
+
+import inspect
+from copy import deepcopy
+from datetime import datetime, time, timedelta
+from random import Random
+
+from tests.laws.campus import FIRST_DAY, LAST_DAY, SEATS
+from tests.laws.course_list import section_of_row
+from tests.laws.timetable import EXAM
+from tests.laws.use_cases import UseCases
+
+COURSES, PEOPLE = ("Art", "Biology", "Civics", "Drama", "Ethics", "French"), ("ana", "bo", "cy")
+HOURS = ("Mo 8-10", "Mo 8-10", "Mo 9-11", "Mo 10-12", "We 8-10", "Mo We 8-10", "Mo We 8-11", "Fr 10-12")
+OPTIONAL_COLUMNS = ("CRN", "Weeks", "Room", "accounts", "Instructor", "Needs", "Labs", "Status", "Taught with")
+OPTIONS = ("--release-missing", "--keep-rooms", "--cross-listed", "--replace", "--again", "--move", "--apart")
+LIST_FEATURES = (
+    "several rows",
+    "parallel groups",
+    "two faculties",
+    "exam lists",
+    "partial lists",
+    "changing columns",
+    "changing options",
+    "renames",
+)
+WEIGHTS_BY_FEATURE = {
+    "API": {"import_rows": 2, "resize_by_api": 0.5, "hold": 1},
+    "undo": {"undo_import": 3, "undo_correction": 3},
+    "bookings": {"book": 1.5, "release": 1, "release_room": 0.5, "dismiss": 2},
+    "changes": {"resize": 1, "require_feature": 0.5, "rename": 0.5, "change_hours": 2, "change_last_day": 0.7},
+    "lecturers": {"hand_over": 1, "substitute": 1},
+    "meetings": {"cancel": 3, "restore": 4, "reschedule": 1.5, "move_meeting": 2, "swap_meeting": 2},
+    "rooms": {"move_room": 1.5, "swap_rooms": 1.5, "close_room": 2, "reopen_room": 2},
+    "offers": {"accept_offer": 5, "undo_offer": 3},
+    "exams": {"book_exam": 2, "resize_exam": 3},
+    "requests": {"set_rules": 4, "ask": 3, "approve": 3, "reject": 2, "withdraw": 2},
+    "calendar": {"add_holiday": 1, "close_term": 1},
+}
+KINDS = ("import_list", *(kind for weights in WEIGHTS_BY_FEATURE.values() for kind in weights))
+
+
+class Generator:
+    def __init__(self, seed):
+        self.random = random = Random(seed)
+        self.features = set(self._some(LIST_FEATURES, 0.4))
+        self.weights = {"import_list": random.choice((3, 8, 20))}
+        for feature in self._some(WEIGHTS_BY_FEATURE, 0.35):
+            self.weights |= WEIGHTS_BY_FEATURE[feature]
+        self.columns = ["Faculty", "Course", "Section", "Students", "Hours", *self._some(OPTIONAL_COLUMNS, 0.45)]
+        self.columns += ["accounts"] * ("accounts" not in self.columns and random.random() < 0.5)
+        self.options = self._some(OPTIONS[:3], 0.6) + self._some(OPTIONS[3:], 0.15)
+        self.courses = COURSES[: random.randint(2, len(COURSES))]
+        self.rows, self.exam_rows = [self._row(course) for course in self.courses], []
+        self.last_meeting = None
+        self.now = datetime.combine(FIRST_DAY + timedelta(random.choice((-7, -7, 0, 7))), time(7))
+
+    def next_time(self):
+        hours = self.random.choice((0.1, 0.1, 1, 2, 22, 25, 48, 120, 168))
+        self.now += timedelta(hours=hours if self.now.date() < LAST_DAY - timedelta(12) else 0.1)
+        self.now += timedelta(hours=24 + 7 - self.now.hour if self.now.hour > 14 else 0)  # classes meet by day
+        return f"{self.now:%Y-%m-%d %H:%M}"
+
+    def next_step(self, story, is_last):
+        targets = {kind: self._targets(kind, story, is_last) for kind in self.weights}
+        kinds = [kind for kind in self.weights if targets[kind]] if story.rows else ["import_list"]
+        [kind] = self.random.choices(kinds, [self.weights[kind] for kind in kinds])
+        values = self._list(story) if kind.startswith("import") else self._values(kind, story, targets[kind])
+        names = list(inspect.signature(getattr(UseCases, kind)).parameters)[1:]
+        return {"at": story.campus.now, "kind": kind, **{name: values[name] for name in names}}
+
+    def _some(self, choices, share):
+        return [choice for choice in choices if self.random.random() < share]
+
+    # -- Lists
+
+    def _cell(self, column, course):
+        choices = {
+            "Faculty": (1, 1, 2) if "two faculties" in self.features else (1,),
+            "Course": (course, f"{course[:3]}istry")
+            if "renames" in self.features and "CRN" in self.columns
+            else (course,),
+            "Students": (20, 20, 25, 45, 45, 80, 80, 200),
+            "Hours": HOURS,
+            "Weeks": ("", "", "", "1-4", "3-6", "2-3", "5-5"),
+            "Room": ("", "Small", "Medium", "Large", "Large"),
+            "accounts": ("", *(f"{person}@example.edu" for person in PEOPLE * 2)),
+            "Needs": ("", "", "", "", "pc"),
+            "Labs": ("", "", "", "", "", 1),
+            "Status": ("", "", "", "", "Cancelled"),
+            "Taught with": ("", "X1"),
+        }
+        return self.random.choice(choices[column])
+
+    def _row(self, course, section="01"):
+        row = {"Course": course, "Section": section, "CRN": 50_000 + 10 * COURSES.index(course) + int(section)}
+        for column in ("Faculty", "Students", "Hours", "Weeks", "Room", "accounts", "Needs", "Labs", "Taught with"):
+            row[column] = self._cell(column, course)
+        return row
+
+    def _edit_rows(self):
+        random = self.random
+        row = random.choice([each for each in self.rows if each["Course"].startswith("Art")] or self.rows)
+        row = row if random.random() < 0.6 else random.choice(self.rows)
+        own = [each for each in self.rows if section_of_row(each) == section_of_row(row)]
+        edit = random.choice(
+            (
+                "cell",
+                "cell",
+                "cell",
+                "row cell",
+                "row cell",
+                "drop",
+                "add",
+                "join",
+                *sorted(self.features & {"several rows", "parallel groups"}) * 2,
+            )
+        )
+        if edit == "cell":
+            column = random.choice([name for name in self.columns if name not in ("CRN", "Section", "Instructor")])
+            value = self._cell(column, next(course for course in COURSES if course[:3] == row["Course"][:3]))
+            for each in [row] if column == "Hours" else own:
+                each[column] = value
+        elif edit == "row cell":
+            column = random.choice(
+                [name for name in ("Hours", "Weeks", "Room", "accounts", "Status") if name in self.columns]
+            )
+            row[column] = self._cell(column, "")
+        elif edit == "drop" and len(self.rows) > 1:
+            self.rows.remove(row)
+        elif edit == "add":
+            new = self._row(random.choice(self.courses), random.choice(("01", "02")))
+            self.rows += [new] * all(section_of_row(each) != section_of_row(new) for each in self.rows)
+        elif edit == "join":
+            other = random.choice(self.rows)
+            other["Taught with"], other["Room"] = "X1", other["Room"] or "Large"
+            row |= {column: other[column] for column in ("Hours", "Weeks", "Room", "Taught with")}
+        elif edit in ("several rows", "parallel groups") and len(own) < 3:
+            hours = (
+                row["Hours"]
+                if edit == "parallel groups"
+                else random.choice(("Tu 8-10", "Th 10-12", "We 8-10", "Mo 9-11"))
+            )
+            self.rows.append(
+                row
+                | {column: self._cell(column, "") for column in self._some(("Room", "accounts"), 0.7)}
+                | {"Hours": hours}
+            )
+
+    def _list(self, story):
+        random = self.random
+        if "changing options" in self.features and random.random() < 0.4:
+            self.options = sorted(set(self.options) ^ {random.choice(OPTIONS)})
+        if "exam lists" in self.features and random.random() < 0.3:
+            course = random.choice(self.courses)
+            day, hours = self._when(story).split()
+            row = {
+                "Faculty": 1,
+                "Course": course,
+                "Section": "01",
+                "Students": random.choice((25, 45, 75, 120)),
+                "Title": EXAM,
+                "Date": day,
+                "Hours": hours,
+            }
+            self.exam_rows = [*self._some([each for each in self.exam_rows if each["Course"] != course], 0.8), row]
+            return deepcopy({"rows": self.exam_rows, "columns": list(row), "options": self.options})
+        if "changing columns" in self.features and random.random() < 0.3:
+            column = random.choice(("Students", *OPTIONAL_COLUMNS[1:]))
+            self.columns = [each for each in self.columns if each != column] + [column] * (column not in self.columns)
+        for _ in range(random.choice((0, 1, 1, 1, 2, 3))):
+            self._edit_rows()
+        rows, options = self.rows, self.options
+        if "partial lists" in self.features and random.random() < 0.3:
+            rows, options = self._some(rows, 0.6) or rows, [each for each in options if each != "--release-missing"]
+        rows = [row | {"Instructor": row["accounts"].partition("@")[0].title()} for row in rows]
+        rows = [{name: value for name, value in row.items() if value and name in self.columns} for row in rows]
+        return {"rows": rows, "columns": list(self.columns), "options": list(options)}
+
+    # -- Changes by hand
+
+    def _targets(self, kind, story, is_last):
+        """Return the meetings at which a step can be aimed or, if it needs none, whether it makes sense now."""
+        history = story.campus.history
+        is_possible = {
+            "set_rules": not story.has_rules,
+            "ask": story.has_rules,
+            "close_term": is_last,
+            "reopen_room": bool(story.displaced),
+            "undo_import": "import" in story.undoable,
+            "undo_correction": "correction" in story.undoable,
+        }
+        if kind in is_possible or "meeting" not in inspect.signature(getattr(UseCases, kind)).parameters:
+            return is_possible.get(kind, True)
+        if kind == "restore":
+            return story.cancelled
+        targets = []
+        for number in dict.fromkeys(each.number for each in story.timetable):
+            booking = history.booking_by_number(number)
+            is_suitable = {
+                **dict.fromkeys(("approve", "reject", "withdraw"), booking.is_pending_request),
+                **dict.fromkeys(("dismiss", "accept_offer"), booking.state == "denied"),
+                "undo_offer": booking.state == "confirmed" and booking.transaction_id in story.offer_ids,
+                "resize_exam": booking.state == "confirmed" and booking.headcount,
+            }
+            if is_suitable.get(kind, booking.state == "confirmed" and not (booking.headcount and "resize" in kind)):
+                targets += [each for each in story.timetable if each.number == number]
+        if kind.startswith("swap"):
+            targets = [each for each in targets if _neighbors(story, each)]
+        # Users sometimes correct what is over.
+        return targets if self.random.random() < 0.1 else [each for each in targets if each.day >= story.today]
+
+    def _when(self, story):
+        day = max(story.today, FIRST_DAY) + timedelta(self.random.randint(1, 10))
+        day = min(
+            day + timedelta(-day.weekday() % 7 if day.weekday() > 4 or self.random.random() < 0.5 else 0), LAST_DAY
+        )
+        return f"{day} {self.random.choice(('8:00-10:00', '10:00-12:00', '14:00-16:00'))}"
+
+    def _values(self, kind, story, targets):
+        random, when = self.random, self._when(story)
+        values = {
+            "name": f"{random.choice((*self.courses, 'Yoga', 'Yoga', 'Zumba', 'Zumba'))} 01",
+            "size": random.choice(
+                (60, 75, 120) if "exam" in kind else (20, 45, 80, 200) if "resize" in kind else (20, 45)
+            ),
+            "hours": random.choice(HOURS),
+            "when": when,
+            "day": when.split()[0],
+            "room": random.choice(sorted(story.displaced) if kind == "reopen_room" else list(SEATS)[:3]),
+            "rooms": random.sample(list(SEATS)[:3], 2),
+            "person": f"{random.choice(PEOPLE)}@example.edu",
+            "scope": random.choice(("", "on", "from")),
+            "by_page": random.random() < 0.5,
+            "choice": random.randrange(6),
+        }
+        if isinstance(targets, list):
+            # Most faults need several changes of the same class, and some of the same meeting.
+            favorites = [each for each in targets if each.section.startswith("Art")] if random.random() < 0.6 else []
+            recent = [each for each in targets if [each.section, str(each.day), each.start] == self.last_meeting]
+            target = random.choice((recent if random.random() < 0.5 else []) or favorites or targets)
+            if kind == "swap_rooms":
+                values["room"] = random.choice(_neighbors(story, target))
+            values["meeting"] = self.last_meeting = [target.section, str(target.day), target.start]
+        return values
+
+
+def _neighbors(story, meeting):
+    """Return the other rooms that are in use during a meeting."""
+    return sorted(
+        {room for each in story.timetable if each.overlaps(*meeting.time) for room in each.rooms} - set(meeting.rooms)
+    )

@@ -1,0 +1,141 @@
+"""Play histories, shrink one that fails, and write the commands that repeat it."""
+
+from __future__ import annotations
+
+import shlex
+import traceback
+from collections import Counter
+from random import Random
+from typing import NamedTuple
+
+from tests.laws.campus import ID_SOURCE, OPENING_TIME, ROOM_LIST, SETTINGS, SETUP
+from tests.laws.exceptions import EXCEPTIONS, Case
+from tests.laws.generator import Generator
+from tests.laws.laws import LAWS
+from tests.laws.sampled_laws import SAMPLED_LAWS
+from tests.laws.story import Change, Story
+from tests.laws.use_cases import NoSuchMeeting
+
+ALL_LAWS, STEP_COUNT, SAMPLED_SHARE = LAWS | SAMPLED_LAWS, 16, 0.3
+
+_SCRIPT_START = f"""\
+export {" ".join(f"{name}={value}" for name, value in SETTINGS.items())}
+aulario init --faculties 2 "$@"
+stop() {{ if [ -n "$up" ]; then kill $up; wait $up; fi; }}; trap stop EXIT
+at() {{ stop; export AULARIO_NOW="$1"; aulario up > up.log 2>&1 & up=$!; aulario status --wait > status.log; }}
+cat > rooms.csv <<'END'
+{ROOM_LIST}END
+at '{OPENING_TIME}'
+"""
+
+
+class Failure(NamedTuple):
+    law: str
+    text: str
+
+
+class History:
+    """Steps and their checks, up to the first `failure`. `accepted` counts the steps that logged something."""
+
+    def __init__(self, empty_campus, *, allows_known_faults=True):
+        ID_SOURCE.seed("steps")
+        self.story, self.steps, self.failure, self._is_over = Story(empty_campus), [], None, False
+        self.tried, self.accepted, self.exceptions = Counter(), Counter(), Counter()
+        self.allows_known_faults, self.shell_lines = allows_known_faults, []
+
+    def play_random(self, seed):
+        generator, sampler = Generator(seed), Random(seed)
+        while len(self.steps) < STEP_COUNT and not self._is_over:
+            self.story.advance(generator.next_time())
+            sample = [law for law in SAMPLED_LAWS if sampler.random() < SAMPLED_SHARE]
+            self._play(generator.next_step(self.story, is_last=len(self.steps) == STEP_COUNT - 1), [*LAWS, *sample])
+        return self
+
+    def replay(self, steps, laws=ALL_LAWS):
+        for step in steps:
+            if not self._is_over:
+                self.story.advance(step["at"])
+                self._play(step, laws)
+        return self
+
+    @property
+    def script(self):
+        """The shell script that takes these steps on a real cluster, in an empty directory."""
+        return _SCRIPT_START + "\n".join([*(shlex.join(("aulario", *words)) for words in SETUP), *self.shell_lines])
+
+    def shrink(self):
+        """Return the smallest history found in which the same law fails, with fewer steps, rows, columns or options."""
+        smallest, law, position = self, self.failure.law, 0
+        # After a success the search continues where it was. It ends after a whole round without one.
+        remaining = len(candidates := list(_smaller_histories(self.steps)))
+        while remaining:
+            other = History(self.story.empty_campus, allows_known_faults=self.allows_known_faults)
+            other.replay(candidates[position % len(candidates)], ALL_LAWS.keys() & {law})
+            if other.failure and other.failure.law == law:
+                smallest = other
+                remaining = len(candidates := list(_smaller_histories(smallest.steps)))
+            else:
+                position, remaining = position + 1, remaining - 1
+        return smallest
+
+    def _play(self, step, laws):
+        try:
+            change = Change(self.story, step)
+        except NoSuchMeeting:
+            return
+        self.steps.append(step)
+        self.shell_lines += [f"at '{step['at']}'", change.action.shell_line]
+        law = "no crash"
+        try:
+            change.run()
+            for law in laws:
+                self.story.campus.connect()  # the previous law may have worked on a copy
+                for violation in ALL_LAWS[law](change):
+                    self._judge(law, Case(change, violation))
+                    if self._is_over:
+                        return
+        except Exception:  # noqa: BLE001 - any exception is a finding
+            self.failure, self._is_over = Failure(law, traceback.format_exc(-4)), True
+            return
+        self.tried[change.kind] += 1
+        self.accepted[change.kind] += bool(change.events)
+        self.story.record(change)
+
+    def _judge(self, law, case):
+        for exception in EXCEPTIONS:
+            is_allowed = self.allows_known_faults or not exception.is_known_fault
+            if is_allowed and law in exception.laws and exception.applies(case):
+                self.exceptions[exception.reason] += 1
+                self._is_over = exception.ends_history
+                return
+        self.failure, self._is_over = Failure(law, case.text), True
+
+
+def _smaller_histories(steps):
+    for index in reversed(range(len(steps) - 1)):
+        yield steps[:index] + steps[index + 1 :]
+
+    lists = [step for step in steps if "rows" in step]
+    courses = {row["Course"] for step in lists for row in step["rows"]}
+    for prefix in sorted({course[:3] for course in courses}):
+        smaller = _without(
+            steps, "rows", [row for step in lists for row in step["rows"] if row["Course"][:3] == prefix]
+        )
+        if all(step.get("rows", True) for step in smaller):
+            yield smaller
+    required = {"Faculty", "Course", "Section", "Hours", "Date", "Title"}
+    if any(course.endswith("istry") for course in courses):
+        required.add("CRN")  # it identifies a renamed course
+    for name in ("columns", "options"):
+        for value in sorted({each for step in lists for each in step[name]} - required):
+            yield _without(steps, name, [value])
+    for index, step in enumerate(steps):
+        rows = step.get("rows", [])
+        for row in range(len(rows)) if rows[1:] else ():
+            yield [*steps[:index], step | {"rows": rows[:row] + rows[row + 1 :]}, *steps[index + 1 :]]
+
+
+def _without(steps, name, values):
+    return [
+        step | {name: [each for each in step[name] if each not in values]} if name in step else step for step in steps
+    ]

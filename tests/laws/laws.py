@@ -1,0 +1,182 @@
+"""The laws that every step obeys. Each yields its violations; `exceptions.py` has those that are allowed."""
+
+from __future__ import annotations
+
+import math
+from itertools import combinations
+from typing import NamedTuple
+
+from nodes.config.mail import MailConfig
+from ops.services.bookings.denials import find_offers
+from ops.text.translations import get_translations
+from ops.web.mail.messages import draft_messages
+from ops.web.rooms.pages.bookings.request_page import booking_history_entries
+from ops.web.views.booking_advice import describe_room_problems, placement_context
+from projections.rooms.history.store import DENIED
+from projections.rooms.queries.clashes import clashes_of_booking
+from projections.rooms.queries.request_schedules import schedule_of
+from projections.rooms.queries.visibility import UNRESTRICTED
+from tests.laws.campus import TERM, run_command
+from tests.laws.free_rooms import can_be_seated
+from tests.laws.timetable import differences
+
+MAIL = MailConfig("", "", "", domain="example.edu", language="en", faculties={1: "1@example.edu", 2: "2@example.edu"})
+ENGLISH = get_translations("en")
+
+
+class Violation(NamedTuple):
+    """`subject` is what an exception needs to know besides the section: a difference, a meeting or a person."""
+
+    text: str
+    section: str = ""
+    subject: object = None
+
+
+def only_what_is_named(change):
+    action = change.action
+    for difference in change.differences:
+        section, day, aspect = difference
+        if aspect not in action.aspects.get(section, ()) or not action.covers(day):
+            yield Violation(f"{difference}, which the step does not name", section, difference)
+    if change.outcome.status > 2 or (change.outcome.status and change.differences):
+        yield Violation(f"the step failed with status {change.outcome.status}: {change.outcome.stderr}")
+
+
+def ended_meetings_stay(change):
+    old, new = ([each for each in side if each.has_ended(change.story.now)] for side in (change.before, change.after))
+    for difference in differences(old, new):
+        yield Violation(f"{difference}, although that meeting has ended", difference.section, difference)
+
+
+def cancelled_meetings_stay(change):
+    for meeting in change.story.cancelled:
+        if change.has(meeting):
+            yield Violation(f"the cancelled meeting of {meeting} has returned", meeting.section, meeting)
+
+
+def nothing_is_booked_twice(change):
+    def collisions(timetable):
+        by_day = {}
+        for meeting in timetable:
+            by_day.setdefault(meeting.day, []).append(meeting)
+        for one, other in (pair for meetings in by_day.values() for pair in combinations(meetings, 2)):
+            is_shared = set(one.rooms) & set(other.rooms) or one.section == other.section
+            if is_shared and one.number != other.number and one.overlaps(*other.time):
+                yield one, other
+
+    known = {(one.section, other.section, one.day) for one, other in collisions(change.before)}
+    for one, other in collisions(change.after):
+        if (one.section, other.section, one.day) not in known:
+            yield Violation(f"{one} collides with {other}", one.section, (one, other))
+
+
+def mail_follows_changes(change):
+    history, now = change.story.campus.history, change.story.now
+    drafts = draft_messages(history, MAIL, change.first_seq, history.seq) if change.events else {}
+    before, after = ([each for each in side if not each.has_ended(now)] for side in (change.before, change.after))
+    people = {person for each in (*before, *after) for person in each.people}
+    for person in sorted(people | {name.removeprefix("owner:") for name in drafts if name.startswith("owner:")}):
+        old, new = (
+            {(each.section, each.time, each.rooms) for each in side if person in each.people}
+            for side in (before, after)
+        )
+        draft = drafts.get(f"owner:{person}")
+        if draft and (old == new or "no change of room" in draft.body.lower()):
+            named = min((section for section, _, _ in old if change.action.aspects.get(section)), default="")
+            yield Violation(f"needless mail to {person}: {draft.body}", named, person)
+        for section, time, rooms in () if draft else sorted(old ^ new):
+            # A section that joins or leaves a lecturer's class changes none of their meetings.
+            if not all(any(each[1:] == (time, rooms) for each in side) for side in (old, new)):
+                yield Violation(f"no mail to {person} about {section} on {time[0]}", section, person)
+
+    old, new = ({(each.number, each.time, each.rooms) for each in side if each.rooms} for side in (before, after))
+    for number in sorted({number for number, _, _ in old ^ new if number < change.first_seq}):
+        booking = history.booking_by_number(number, change.first_seq - 1)
+        if booking.confirmed_seq and f"faculty:{booking.faculty_id}" not in drafts:
+            yield Violation(
+                f"faculty {booking.faculty_id} got no mail about {booking.name}", subject=booking.faculty_id
+            )
+
+
+def pages_work(change):
+    """Run the queries behind *Today* and the bookings' pages. *Today* lists exactly the classes without a room."""
+    story, outcome = change.story, run_command("today", "-o", "json")
+    assert outcome.status == 0, outcome
+    history = story.campus.history
+    roomless = [each for each in change.after if not each.rooms and each.day >= story.today]
+    by_id = {history.booking_by_number(each.number).transaction_id: each for each in roomless}
+    listed = {row["transaction"]: row["section"] for row in outcome.rows if row["kind"].startswith("no_room")}
+    for booking_id in sorted(by_id.keys() - listed.keys()):
+        if not (meeting := by_id[booking_id]).has_ended(story.now):
+            yield Violation(f"{meeting} is not under Today", meeting.section)
+    for booking_id in sorted(listed.keys() - by_id.keys()):
+        yield Violation(f"Today lists {listed[booking_id]}, which lacks no room")
+    changed = {step.after.number for seq in range(change.first_seq, history.seq + 1) for step in history.steps_at(seq)}
+    for booking in history.bookings(TERM) if change.events else ():
+        if booking.state == DENIED and any(each.number == booking.number for each in change.after):
+            find_offers(history, booking)
+        if booking.number in changed:
+            schedule = schedule_of(history, booking.number, today=story.today)
+            list(describe_room_problems(booking, schedule, booking.term.catalog, ENGLISH))
+            booking_history_entries(history, booking, UNRESTRICTED, ENGLISH)
+            clashes_of_booking(history, booking, story.today)
+            placement_context(history, booking, None)
+
+
+# -- Progress. A product that refused everything would obey the laws above.
+
+
+def steps_have_their_effect(change):
+    action = change.action
+    for section in change.sent_list.sections if change.sent_list else ():
+        if action.aspects[section] or section not in change.story.followed:
+            for aspect in sorted(change.deviations(section)):
+                yield Violation(f"{section} does not have the {aspect} that its rows state", section, aspect)
+    meetings = [each for each in change.after if each.section in action.aspects and action.covers(each.day)]
+    meetings = [each for each in meetings if not each.has_ended(change.story.now)]
+    if change.outcome.status == 0 and not action.effect(meetings):
+        yield Violation("the step was accepted, but does not have its effect")
+
+
+def conflicts_have_a_cause(change):
+    """Every conflict violates this law, unless an exception names its cause."""
+    for section, reason in change.sent_list.conflicts_in(change.outcome).items() if change.sent_list else ():
+        yield Violation(f"{section} is a conflict: {reason}", section)
+
+
+def lists_are_complete(change):
+    if listed := change.sent_list:
+        for section, rows in listed.sections.items():
+            has_vanished = change.coming(change.before, section) and not change.coming(change.after, section)
+            if has_vanished and change.wanted_times(rows):
+                yield Violation(f"{section} is listed, but has neither a room nor a place under Today", section)
+        for section in sorted(change.story.missing_from(listed)) if "--release-missing" in listed.options else ():
+            if change.coming(change.after, section):
+                yield Violation(f"{section} has left the list, but still meets", section)
+
+
+def seats_are_kept(change):
+    old, by_booking = {}, {}
+    for each in (*change.story.cancelled, *change.before):
+        shortage = each.size - each.seats if each.rooms else math.inf  # without a room, it has no seat to lose
+        old[each.section, each.time] = max(shortage, old.get((each.section, each.time), 0))
+    for each in change.coming(change.after):
+        if each.size - each.seats > old.get((each.section, each.time), 0):
+            by_booking.setdefault(each.number, []).append(each)
+    for meetings in by_booking.values():
+        if can_be_seated(change, meetings):
+            yield Violation(f"{meetings[0]} lacks seats, although enough are free", meetings[0].section, meetings)
+
+
+LAWS = {
+    "named": only_what_is_named,
+    "past": ended_meetings_stay,
+    "cancelled": cancelled_meetings_stay,
+    "twice": nothing_is_booked_twice,
+    "mail": mail_follows_changes,
+    "pages": pages_work,
+    "effect": steps_have_their_effect,
+    "conflict": conflicts_have_a_cause,
+    "complete": lists_are_complete,
+    "seats": seats_are_kept,
+}

@@ -1,0 +1,150 @@
+"""The laws that take further steps on a copy of the log. They are slow, so a random history checks only a sample."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+
+from icalendar import Calendar
+
+from ops.services.calendars.calendar_files import render_feed_calendar
+from ops.services.calendars.calendar_sections import PERSON, select_feed_sections
+from projections.rooms.audit.checker import check_rooms
+from tests.laws.campus import SEATS, run_command
+from tests.laws.course_list import WEEKDAYS, times_of
+from tests.laws.laws import Violation
+from tests.laws.timetable import differences, read_timetable
+from tests.laws.use_cases import REASON
+
+WITHOUT_PREVIEW = ("request", "dismiss", "approve", "reject")
+
+
+def preview_equals_outcome(change):
+    action, outcome = change.action, change.outcome
+    if action.call or action.words[0] in WITHOUT_PREVIEW or change.kind in ("set_rules", "close_term"):
+        return
+    campus = change.campus_before()
+    preview = action.run("--dry-run")
+    if campus.history.seq >= change.first_seq:
+        yield Violation("the preview has logged an event")
+    fields = "line", "status", "change", "rooms", "changes", "meetings", "sections", "action", "obstacle"
+    shown, done = ([{name: row.get(name) for name in fields} for row in each.rows] for each in (preview, outcome))
+    if action.words[0] == "release":
+        shown, done = ([row["sections"] for row in rows] for rows in (shown, done))
+    if preview.status != outcome.status or (shown != done and (action.listed or not outcome.status)):
+        yield Violation(f"the preview showed {preview}, but the outcome is {outcome}")
+
+
+def undo_restores(change):
+    if not change.differences or change.lecturer or change.kind == "undo_import":
+        return
+    ways = {}
+    if change.action.listed or "Corrected" in change.events:
+        ways["after the undo"] = ("undo-import", "--yes") if change.action.listed else ("room", "undo", *REASON)
+    if change.kind == "cancel" and "Corrected" in change.events:
+        cancelled = min(set(change.before) - set(change.after))
+        booking_id = change.story.campus.history.booking_by_number(cancelled.number).transaction_id
+        during = f"{WEEKDAYS[cancelled.day.weekday()]} {cancelled.hours}"
+        ways["after restoring"] = "change", booking_id, "--on", cancelled.day, "--during", during, "--restore"
+    for when, words in ways.items():
+        campus = change.story.campus.copy().connect()
+        outcome = run_command(*words)
+        yield from _violations(change.before, read_timetable(campus.history), when, outcome.stderr)
+
+
+def sending_again_changes_nothing(change):
+    if not (listed := change.sent_list):
+        return
+    campus = change.story.campus.copy().connect()
+    outcome = change.action.run()
+    yield from _violations(change.after, read_timetable(campus.history), "after sending the list again")
+    for section in sorted(listed.conflicts_in(outcome).keys() - listed.conflicts_in(change.outcome).keys()):
+        yield Violation(f"sending the list again makes {section} a conflict", section)
+
+
+def own_export_changes_nothing(change):
+    if change.sent_list:
+        campus = change.story.campus.copy().connect()
+        Path("export.csv").write_text(run_command("allocations", "-o", "csv").stdout)
+        run_command("import", "export.csv", "--yes")
+        yield from _violations(change.after, read_timetable(campus.history), "after importing the export")
+
+
+def last_list_decides(change):
+    listed, story = change.sent_list, change.story
+    if not listed or "--release-missing" not in listed.options:
+        return
+    campus = story.empty_campus.copy().connect(story.campus.now)
+    change.action.run()
+
+    def comparable(timetable):
+        meetings = [each for each in change.coming(timetable) if each.day not in story.holidays]
+        return [each._replace(rooms=(), details=()) for each in meetings if each.section in listed.sections]
+
+    yield from _violations(
+        comparable(change.after), comparable(read_timetable(campus.history)), "with the last list alone"
+    )
+
+
+def outputs_agree(change):
+    story, history = change.story, change.story.campus.history
+    assert check_rooms(story.campus.driver.batches) == []
+    if change.kind == "close_term":
+        return  # listings and feeds leave out a closed term
+    booked = [each for each in change.after if history.booking_by_number(each.number).answered_seq]
+    coming = {(*each.time, room) for each in change.coming(booked) for room in each.rooms}
+    for name, found in (("room week", _from_week()), ("allocations", _from_allocations())):
+        # Both describe weekly patterns, which say nothing about the past or about holidays.
+        if wrong := sorted(
+            each for each in set(found) ^ coming if each[0] > story.today and each[0] not in story.holidays
+        ):
+            yield Violation(f"{name} disagrees about {wrong[0]}", subject=wrong[0][0])
+    people = sorted({person for each in booked for person in each.people})
+    for kind, name in [*(("room", room) for room in SEATS), *((PERSON, person) for person in people)]:
+        shown = Counter(_from_feed(history, kind, name))
+        own = {(each.time, each.number) for each in booked if name in (*each.rooms, *each.people)}
+        if shown != (expected := Counter(time for time, _ in own)):
+            yield Violation(
+                f"the feed of {name} disagrees about {min((shown - expected) + (expected - shown))}", subject=name
+            )
+
+
+def _violations(expected, found, when, remark=""):
+    for difference in differences(expected, found):
+        yield Violation(f"{when}, {difference}. {remark}", difference.section, difference)
+
+
+def _from_week():
+    for row in run_command("room", "week", "-o", "json").rows:
+        weeks = row["weeks"] and row["weeks"].split(", ")
+        yield from _expand("{day} {start}-{end}".format(**row), weeks, row["room"])
+
+
+def _from_allocations():
+    for row in run_command("allocations", "-o", "json").rows:
+        whole = [{"room": room, "times": [row]} for room in (*row["classrooms"], *row["labs"], *row["mobile"])]
+        for placement in row.get("placements", whole):
+            for period in placement["times"] if placement["room"] else ():
+                for hours in period["hours"]:
+                    yield from _expand(hours, period.get("weeks"), placement["room"])
+
+
+def _from_feed(history, kind, name):
+    calendar = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, kind, name), name))
+    for event in calendar.walk("VEVENT"):
+        start, end = event["DTSTART"].dt, event["DTEND"].dt
+        yield start.date(), start.hour * 60 + start.minute, end.hour * 60 + end.minute
+
+
+def _expand(hours, weeks, room):
+    return {(*time, room) for text in weeks or [""] for time in times_of(hours.title(), text)}
+
+
+SAMPLED_LAWS = {
+    "preview": preview_equals_outcome,
+    "undo": undo_restores,
+    "again": sending_again_changes_nothing,
+    "export": own_export_changes_nothing,
+    "last_list": last_list_decides,
+    "outputs": outputs_agree,
+}

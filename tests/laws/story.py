@@ -1,0 +1,214 @@
+"""Carry out steps, and remember what the users have asked for so far."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import datetime
+from functools import cached_property
+from typing import NamedTuple
+
+from tests.laws.campus import TERM, Campus
+from tests.laws.course_list import times_of_row
+from tests.laws.timetable import PEOPLE, ROOM, SIZE, TIME, differences, partners_of, read_timetable
+from tests.laws.use_cases import UseCases
+
+UNDOS = {"undo_import": "import", "undo_correction": "correction"}
+
+
+class Undoable(NamedTuple):
+    """The time of a change, and the timetables before and after it. `room undo` reverses only a part of an import."""
+
+    now: datetime
+    before: list
+    after: list
+    is_partial: bool = False
+
+
+class Story:
+    """The state before the next step.
+
+    - `rows`, `options`, `kinds`: by section, its latest rows, their import's options, and the kind of their list
+    - `followed`: the sections whose bookings were as their latest rows ask, at least once
+    - `edits`: by section, the aspects that were changed by hand
+    - `cancelled`, `moved`: the meetings that were cancelled by hand; the sections and new times of rescheduled ones
+    - `displaced`: by room, the sections that its closures moved
+    - `undoable`: the latest import, and the latest correction
+    - `earlier_rows`: by section, all rows that it ever had
+    - `taught`: the sections that ever had an instructor, each with its faculty
+    """
+
+    def __init__(self, empty_campus):
+        self.empty_campus, self.campus, self.timetable = empty_campus, empty_campus.copy(), []
+        self.rows, self.options, self.kinds, self.followed = {}, {}, {}, set()
+        self.edits, self.displaced, self.earlier_rows = defaultdict(set), defaultdict(set), defaultdict(list)
+        self.cancelled, self.moved, self.undoable = [], set(), {}
+        self.taught, self.has_rules, self.offer_ids = set(), False, set()
+
+    @property
+    def now(self):
+        return datetime.fromisoformat(self.campus.now)
+
+    @property
+    def today(self):
+        return self.now.date()
+
+    @property
+    def holidays(self):
+        history = self.campus.history
+        return {holiday.first for holiday in history.terms[TERM].calendar_at(history.seq).breaks}
+
+    def advance(self, now):
+        """Let time pass, in which pending requests may expire."""
+        seq = self.campus.history.seq
+        if self.campus.connect(now).history.seq > seq:
+            self.timetable = read_timetable(self.campus.history)
+
+    def had_value(self, section, column):
+        return any(row.get(column) for row in self.earlier_rows[section])
+
+    def missing_from(self, listed):
+        """Return the sections that have left a list. It says nothing about a faculty that it lacks."""
+        faculties = {row["Faculty"] for row in listed.rows}
+        earlier = {section for section, kind in self.kinds.items() if kind == listed.kind}
+        booked = {
+            each.section for each in self.timetable if each.day >= self.today and self.faculty_of(each) in faculties
+        }
+        return (earlier & booked) - listed.sections.keys()
+
+    def faculty_of(self, meeting):
+        """Return the faculty of a meeting's section. A cross-listed class is booked by that of its first section."""
+        booking = self.campus.history.booking_by_number(meeting.number)
+        is_member = booking.requirements.also and meeting.section in self.rows
+        return self.rows[meeting.section][0]["Faculty"] if is_member else booking.faculty_id
+
+    def record(self, change):
+        kind, listed = change.kind, change.sent_list
+        changed = {difference.section for difference in change.differences}
+        if listed:
+            self._record_list(change, listed)
+        elif change.events and kind != "undo_import":
+            for section in partners_of(changed, change.before, change.after) | change.action.aspects.keys():
+                self.edits[section] |= {each.aspect for each in change.differences if each.section == section}
+                self.edits[section] |= change.action.aspects.get(section, set())
+            self._record_edit(change)
+        if kind in UNDOS:
+            self.followed -= changed
+        if "Corrected" in change.events and not change.lecturer:
+            self.undoable["correction"] = Undoable(self.now, change.before, change.after, "import" in kind)
+        self.cancelled = [each for each in self.cancelled if not change.has(each)]
+        self.taught |= {
+            (each.section, self.campus.history.booking_by_number(each.number).faculty_id)
+            for each in change.after
+            if each.people
+        }
+        self.timetable = change.after
+
+    def _record_list(self, change, listed):
+        for section, rows in listed.sections.items():
+            if not change.deviations(section):
+                self.followed.add(section)
+            elif change.action.aspects[section]:
+                self.followed.discard(section)
+            self.rows[section], self.options[section], self.kinds[section] = rows, listed.options, listed.kind
+            self.earlier_rows[section] += rows
+        self.followed -= change.action.aspects.keys() - listed.sections.keys()  # these have been released
+        if set(change.events) - {"ImportStarted", "ImportAnswersSaved"}:
+            is_continued = "ImportStarted" not in change.events and "import" in self.undoable
+            start = self.undoable["import"] if is_continued else Undoable(self.now, change.before, ())
+            self.undoable["import"] = start._replace(after=change.after)
+
+    def _record_edit(self, change):
+        if change.kind == "cancel":
+            self.cancelled += [each for each in change.before if not change.has(each)]
+        elif change.kind == "reschedule":
+            self.moved |= {(each.section, *each.time) for each in change.after if each not in change.before}
+        elif change.kind == "close_room":
+            self.displaced[change.action.words[2]] |= change.action.aspects.keys()
+        elif change.kind == "accept_offer":
+            self.offer_ids.add(change.action.call[-1])
+        self.has_rules |= change.kind == "set_rules"
+
+
+class Change:
+    """A step that has been carried out. Its `story` does not include it yet."""
+
+    def __init__(self, story, step):
+        self.story, self.step, self.kind = story, step, step["kind"]
+        values = {name: value for name, value in step.items() if name not in ("kind", "at")}
+        self.action = getattr(UseCases(story), self.kind)(**values)
+        self.before, self.first_seq = story.timetable, story.campus.history.seq + 1
+        self._batch_count = len(story.campus.driver.batches)
+
+    def run(self):
+        campus = self.story.campus.connect()
+        self.outcome = self.action.run()
+        self.events = [entry.type for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
+        self.after = read_timetable(campus.history) if self.events else self.before
+        self.differences = differences(self.before, self.after)
+
+    @property
+    def sent_list(self):
+        """The step's list, unless it was refused as a whole."""
+        return self.action.listed if self.outcome.stdout else None
+
+    @property
+    def lecturer(self):
+        return self.action.call[1] if self.action.call else ""
+
+    def campus_before(self):
+        campus = self.story.campus
+        return Campus(campus.driver.machine, campus.driver.batches[: self._batch_count], campus.now).connect()
+
+    def has(self, meeting):
+        return (meeting.section, meeting.time) in self._times_after
+
+    @cached_property
+    def _times_after(self):
+        return {(each.section, each.time) for each in self.after}
+
+    def coming(self, timetable, section=None):
+        """Return the meetings after today, which every kind of change treats alike."""
+        return [each for each in timetable if each.day > self.story.today and section in (None, each.section)]
+
+    def wanted_times(self, rows):
+        times = {time for row in rows for time in times_of_row(row)}
+        return {time for time in times if time[0] > self.story.today and time[0] not in self.story.holidays}
+
+    def deviations(self, section):
+        """Return the aspects in which a listed section's coming meetings are not what its rows state."""
+        listed, story = self.action.listed, self.story
+        rows = listed.sections[section]
+        meetings = [each for each in self.coming(self.after, section) if each.day not in story.holidays]
+        if "Weeks" not in listed.columns and story.had_value(section, "Weeks"):
+            return set()  # the booking keeps its weeks
+        if {each.time for each in meetings} != self.wanted_times(rows):
+            return {TIME}
+        is_alone, found = partners_of({section}, self.coming(self.after)) == {section}, set()
+        sizes = [row["Students"] for row in rows if row.get("Students")]
+        if sizes and is_alone and any(not min(sizes) <= each.size <= max(sizes) for each in meetings):
+            found.add(SIZE)
+        keeps_rooms = all(
+            "--keep-rooms" in each for each in (listed.options, story.options.get(section, listed.options))
+        )
+        for time in self.wanted_times(rows):
+            own_rows = [row for row in rows if time in times_of_row(row)]
+            found.update(
+                _deviations_at_one_time(
+                    own_rows, [each for each in meetings if each.time == time], is_alone, keeps_rooms
+                )
+            )
+        return found
+
+
+def _deviations_at_one_time(rows, meetings, is_alone, keeps_rooms):
+    people, accounts = {person for each in meetings for person in each.people}, {row.get("accounts") for row in rows}
+    has_other_people = is_alone and None not in accounts and people - accounts
+    if accounts - {"", None} - people or has_other_people:
+        yield PEOPLE
+    # Rows with different rooms and different instructors are different classes.
+    complete = [row for row in rows if row.get("Room") and row.get("accounts")]
+    if len(meetings) < min(len({row[column] for row in complete}) for column in ("Room", "accounts")):
+        yield "parallel classes"
+    named = {row["Room"] for row in rows if row.get("Room") and keeps_rooms}
+    if not all(each.rooms for each in meetings) or (named and not any(named & set(each.rooms) for each in meetings)):
+        yield ROOM

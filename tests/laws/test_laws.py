@@ -1,0 +1,95 @@
+"""Saved and random histories obey the laws. `tests/README.md` says how to read and save a failure."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections import Counter
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from ops.lab.scratch_directory import find_free_base_port
+from tests.laws.campus import opened_campus, run_command
+from tests.laws.generator import KINDS
+from tests.laws.histories import History
+from tests.unit.ops.command import json_lines
+
+SAVED, FIXED_SEEDS = Path(__file__).parent / "saved", range(100)
+
+
+def saved_histories():
+    for path in sorted(SAVED.rglob("*.jsonl")):
+        marks = [pytest.mark.xfail(raises=AssertionError, reason="a known fault")] * (path.parent.name == "unfixed")
+        yield pytest.param(path, id=path.stem, marks=marks)
+
+
+def describe_failure(history):
+    steps = "\n".join(map(json.dumps, history.steps))
+    return (
+        f"the law {history.failure.law!r} is violated: {history.failure.text}\n\n"
+        f"To repeat it on a real cluster, run this script in an empty directory:\n\n{history.script}\n\n"
+        f"To keep it as a test, save these lines in {SAVED}:\n\n{steps}"
+    )
+
+
+@cache
+def play(seed):
+    """Return the counts of a random history, and the description of its failure if it has one."""
+    with opened_campus() as campus:
+        history = History(campus).play_random(seed)
+        # Shrinking can drift to another fault, so the report has the original too.
+        problem = (
+            history.failure
+            and f"seed {seed}: {history.failure.text}\n\nAfter shrinking, {describe_failure(history.shrink())}"
+        )
+        return history.tried, history.accepted, history.exceptions, problem
+
+
+@pytest.mark.parametrize("path", list(saved_histories()))
+def test_saved_history(path):
+    steps = json_lines(path.read_text())
+    with opened_campus() as campus:
+        history = History(campus, allows_known_faults=path.parent == SAVED).replay(steps)
+    assert not history.failure, describe_failure(history)
+    assert history.steps == steps, "a step names a meeting that does not exist, or an exception has ended the history"
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(*FIXED_SEEDS)
+def test_random_history(seed):
+    if problem := play(seed)[-1]:
+        pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.summary
+@pytest.mark.timeout(600)
+def test_every_kind_of_step_often_succeeds():
+    """With `-s`, this also prints how often each exception was needed."""
+    tried, accepted, exceptions = (sum((play(seed)[index] for seed in FIXED_SEEDS), Counter()) for index in range(3))
+    sys.stdout.writelines(f"\n{count:6}  {reason}" for reason, count in exceptions.most_common())
+    assert [kind for kind in KINDS if accepted[kind] < max(2, tried[kind] / 5)] == []
+
+
+@pytest.mark.slow
+def test_script_of_a_history_gives_the_same_timetable_on_a_real_cluster(tmp_path):
+    listing = "room", "week", "--whole-term", "-o", "json"
+    with opened_campus() as campus:
+        history = History(campus).replay(json_lines((SAVED / "restored-meeting-keeps-its-room.jsonl").read_text()), ())
+        expected = run_command(*listing).rows
+    assert len({row["room"] for row in expected}) == 2
+    (tmp_path / "repeat.sh").write_text(f"{history.script}\naulario {' '.join(listing)} > week.json\n")
+    environ = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
+    environ |= {"PATH": f"{Path(sys.executable).parent}:{environ['PATH']}", "AULARIO_TIMING_PROFILE": "slow"}
+    command = "sh", "repeat.sh", "--base-port", str(find_free_base_port())
+    process = subprocess.run(command, cwd=tmp_path, env=environ, capture_output=True, text=True, check=False)
+
+    def without_faculty_names(rows):
+        return [row | {"faculty": ""} for row in rows]
+
+    found = json_lines((tmp_path / "week.json").read_text())
+    assert without_faculty_names(found) == without_faculty_names(expected), process.stderr

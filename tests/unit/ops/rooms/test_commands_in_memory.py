@@ -1,0 +1,75 @@
+"""Options and refusals of commands that the random histories in `tests/laws` do not check."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from ops.lab.scratch_directory import find_free_base_port
+from tests.laws.campus import opened_campus, run_command
+from tests.laws.timetable import read_timetable
+from tests.unit.ops.command import aulario
+
+LIST = "Faculty,Course,Students,Hours\n1,Art 01,20,Mo 8-10\n{faculty},Biology 01,{size},Mo 8-10\n"
+
+
+@pytest.fixture
+def campus():
+    with opened_campus() as campus:
+        yield campus
+
+
+def import_list(*options, faculty=1, size=200):
+    Path("list.csv").write_text(LIST.format(faculty=faculty, size=size))
+    return run_command("import", "list.csv", *options)
+
+
+@pytest.mark.parametrize(("size", "status"), [(20, 0), (200, 1)])
+def test_dry_run_prints_the_preview_and_has_the_status_of_the_import(campus, size, status):
+    seq, options = campus.history.seq, {"faculty": "Music", "size": size}
+    preview = import_list("--add-faculties", "--dry-run", **options)
+    assert (preview.status, campus.history.seq) == (status, seq)
+    assert "DRY RUN" in preview.stderr and "faculties to add: Music" in preview.stderr
+    outcome = import_list("--add-faculties", "--yes", **options)
+    assert outcome.status == status and outcome.stdout.startswith(preview.stdout) and "Small" in preview.stdout
+
+
+def test_dry_run_marks_its_json_and_invents_no_receipt(campus):
+    rows = import_list("--dry-run", "-o", "json").rows
+    assert [(row["rooms"], row["dry_run"], row["recibo"]) for row in rows] == [
+        (["Small"], True, None),
+        ([], True, None),
+    ]
+
+
+@pytest.mark.slow
+def test_dry_run_needs_a_log(tmp_path):
+    (tmp_path / "list.csv").write_text(LIST.format(faculty=1, size=20))
+    assert aulario("init", "--base-port", find_free_base_port(), cwd=tmp_path).returncode == 0
+    for directory in (tmp_path / "cluster").glob("server-*"):
+        shutil.rmtree(directory)
+    process = aulario("import", "list.csv", "--dry-run", "--yes", cwd=tmp_path)
+    assert process.returncode == 3 and "no log of this cluster is on this machine" in process.stderr
+
+
+def test_empty_destination_does_not_release_the_room(campus):
+    import_list("--yes")
+    outcome = run_command("room", "move", "Small", "", "--reason", "test")
+    assert outcome.status == 2 and "it is empty" in outcome.stderr
+
+
+def test_undo_of_a_dismissal_is_refused(campus):
+    import_list("--yes")
+    assert run_command("dismiss", "Biology 01").status == 0
+    outcome = run_command("room", "undo", "--reason", "test")
+    assert outcome.status == 1 and "is a dismissal" in outcome.stderr
+
+
+@pytest.mark.parametrize(("options", "past_count"), [((), 2), (("--whole-term",), 0)])
+def test_only_a_whole_undo_removes_the_past_of_a_class_without_a_room(campus, options, past_count):
+    import_list("--yes")
+    campus.connect("2035-09-11 09:00")
+    assert run_command("undo-import", "--yes", *options).status == 0
+    assert sum(meeting.section == "Bio 01" for meeting in read_timetable(campus.history)) == past_count
