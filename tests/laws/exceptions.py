@@ -83,8 +83,7 @@ class Case:
 
     @property
     def shares_room(self):
-        one, other = self.subject
-        return set(one.rooms) & set(other.rooms)
+        return "collides" in self.text and set(self.subject[0].rooms) & set(self.subject[1].rooms)
 
     def listed_rows(self, section):
         return self.listed.sections.get(section, []) if self.listed else []
@@ -190,7 +189,7 @@ def _(case):
 @allows("past", "a class that returns to Today has its past meetings again, without a room")
 def _(case):
     old, new = ([each for each in side if each.day == case.subject.day] for side in (case.before, case.after))
-    return case.kind in ("undo_import", "undo_offer") and not old and not any(each.rooms for each in new)
+    return case.kind in ("undo_import", "undo_offer") and len(new) > len(old) and not any(each.rooms for each in new)
 
 
 @allows("cancelled", "the user brings the meeting back")
@@ -218,7 +217,7 @@ def _(case):
     return case.has_parallel_rows and not case.shares_room
 
 
-@allows("twice", "a section's lab is another class than its lecture")
+@allows("twice cancelled", "a section's lab is another class than its lecture")
 def _(case):
     kinds = {bool(row.get("Labs")) for row in (*case.rows, *case.story.earlier_rows[case.section])}
     return "Labs" in case.columns and len(kinds) > 1 and not case.shares_room
@@ -261,14 +260,15 @@ def _(case):
 
 @allows("undo", "a list that is repeated within 12 hours is one import")
 def _(case):
-    story, earlier = case.story, case.story.undoable.get("import")
-    if not (case.listed and earlier) or story.now - earlier.now >= timedelta(hours=12):
+    earlier = case.story.undoable.get("import")
+    if not (case.listed and earlier) or case.story.now - earlier.now >= timedelta(hours=12):
         return False
-    return all(
-        story.options.get(name) == case.options
-        and case.change.wanted_times(rows) == case.change.wanted_times(story.rows[name])
-        for name, rows in case.listed.sections.items()
+    # Neither the order of the rows nor a repeated row makes another list.
+    old, new = (
+        {(row["Course"], row["Hours"], row.get("Students")) for row in each.rows}
+        for each in (earlier.listed, case.listed)
     )
+    return old == new and earlier.listed.options == case.options
 
 
 @allows("undo", "a restored meeting that had no room gets one")
@@ -282,12 +282,28 @@ def _(case):
     return case.text.startswith("after restoring") and case.step["meeting"] in moved
 
 
-@allows("effect", "the same list of accounts is no change, even if it has only a substitute")
+@allows("effect", "editing a list of accounts gives a former substitute no meetings that have no instructor")
 def _(case):
     if case.kind != "hand_over" or case.step["scope"]:
         return False
     own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
-    return any(case.booking_before(each).requirements.accounts == (case.step["person"],) for each in own)
+    return any(
+        not each.people and case.step["person"] in case.booking_before(each).requirements.accounts for each in own
+    )
+
+
+@allows("effect", "a feature that a move has waived stays waived")
+def _(case):
+    if case.kind != "require_feature":
+        return False
+    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
+    return any(case.booking_before(each).requirements.needs for each in own)
+
+
+@allows("seats", "a class that lacked a room in some weeks lacks it at its new times too")
+def _(case):
+    weeks = {each.day.isocalendar().week for each in case.before if not each.rooms}
+    return all(each.day.isocalendar().week in weeks and each.number < case.change.first_seq for each in case.subject)
 
 
 @allows("seats", "the user gives up the room, or names one that is too small")
@@ -332,7 +348,7 @@ def _(case):
 def _(case):
     was_denied = not all(each.rooms for each in case.change.coming(case.before))
     rows = [{column: value for column, value in row.items() if column != "Room"} for row in case.rows]
-    is_unchanged = rows and case.former_rows and not changed_aspects(case.former_rows, rows)
+    is_unchanged = rows and case.former_rows and changed_aspects(case.former_rows, rows) <= {DETAILS, PEOPLE}
     return was_denied and is_unchanged and "--again" not in case.options
 
 

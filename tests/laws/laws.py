@@ -103,11 +103,11 @@ def pages_work(change):
     story, outcome = change.story, run_command("today", "-o", "json")
     assert outcome.status == 0, outcome
     history = story.campus.history
-    roomless = [each for each in change.after if not each.rooms and each.day >= story.today]
-    by_id = {history.booking_by_number(each.number).transaction_id: each for each in roomless}
+    bookings = {each: history.booking_by_number(each.number) for each in change.after if each.day >= story.today}
+    by_id = {booking.transaction_id: each for each, booking in bookings.items() if len(each.rooms) < booking.room_count}
     listed = {row["transaction"]: row["section"] for row in outcome.rows if row["kind"].startswith("no_room")}
     for booking_id in sorted(by_id.keys() - listed.keys()):
-        if not (meeting := by_id[booking_id]).has_ended(story.now):
+        if not ((meeting := by_id[booking_id]).rooms or meeting.has_ended(story.now)):
             yield Violation(f"{meeting} is not under Today", meeting.section)
     for booking_id in sorted(listed.keys() - by_id.keys()):
         yield Violation(f"Today lists {listed[booking_id]}, which lacks no room")

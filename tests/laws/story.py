@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from tests.laws.campus import TERM, Campus
-from tests.laws.course_list import times_of_row
+from tests.laws.course_list import CourseList, times_of_row
 from tests.laws.timetable import PEOPLE, ROOM, SIZE, TIME, differences, partners_of, read_timetable
 from tests.laws.use_cases import UseCases
 
@@ -22,6 +22,7 @@ class Undoable(NamedTuple):
     before: list
     after: list
     is_partial: bool = False
+    listed: CourseList | None = None
 
 
 class Story:
@@ -114,7 +115,7 @@ class Story:
         self.followed -= change.action.aspects.keys() - listed.sections.keys()  # these have been released
         if set(change.events) - {"ImportStarted", "ImportAnswersSaved"}:
             is_continued = "ImportStarted" not in change.events and "import" in self.undoable
-            start = self.undoable["import"] if is_continued else Undoable(self.now, change.before, ())
+            start = self.undoable["import"] if is_continued else Undoable(self.now, change.before, (), listed=listed)
             self.undoable["import"] = start._replace(after=change.after)
 
     def _record_edit(self, change):
@@ -184,6 +185,9 @@ class Change:
         if {each.time for each in meetings} != self.wanted_times(rows):
             return {TIME}
         is_alone, found = partners_of({section}, self.coming(self.after)) == {section}, set()
+        kinds = {bool(story.campus.history.booking_by_number(each.number).parameters.labs) for each in meetings}
+        if "Labs" in listed.columns and meetings and not {bool(row["Labs"]) for row in rows} <= kinds:
+            found.add("kind of room")
         sizes = [row["Students"] for row in rows if row.get("Students")]
         if sizes and is_alone and any(not min(sizes) <= each.size <= max(sizes) for each in meetings):
             found.add(SIZE)

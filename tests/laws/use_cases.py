@@ -378,7 +378,7 @@ class UseCases:
     def _undo(self, kind, words):
         """If nothing else has happened since the change, the coming meetings must return to their former state."""
         story, aspects = self._story, {}
-        _, before, after, is_partial = story.undoable.get(kind, (None, (), (), False))
+        _, before, after, is_partial, *_ = story.undoable.get(kind, (None, (), (), False))
         for difference in differences(before, after):
             aspects[difference.section] = set(ASPECTS)
         if is_partial:  # an import may move a class and move it back
