@@ -75,7 +75,8 @@ class RoomOccupants(RequestColumns):
         `rooms` limits the result to these single rooms and the joined rooms that contain them.
         """
         catalog_rooms = term.catalog_at(seq).rooms
-        for position in (position for position in term.used_positions() if position < len(catalog_rooms)):
+        positions = term.used_positions(self.row_count_until(seq))
+        for position in (position for position in positions if position < len(catalog_rooms)):
             room = catalog_rooms[position]
             if rooms is None or room.id in rooms or (room.parts and any(part in rooms for part in room.parts)):
                 for mark in self.occupant_marks(term, position, seq):
@@ -97,7 +98,7 @@ class RoomOccupants(RequestColumns):
         examples: dict[Hashable, OccupiedRoom] = {}
         masks: dict[Hashable, int] = defaultdict(int)
         pending_rows = set()
-        for position in term.used_positions():
+        for position in term.used_positions(self.row_count_until(seq)):
             bits = term.catalog.bits[position]
             for mark in self.occupant_marks(term, position, seq):
                 row = mark // 2

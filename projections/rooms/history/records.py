@@ -251,9 +251,13 @@ class TermRoomHistory:
         term._calendars = [(seq, TermCalendar.from_plain(*calendar)) for seq, calendar in calendars]
         return term
 
-    def used_positions(self) -> list[int]:
-        """Return the positions of the rooms that any request has had."""
-        return [*self.given, *(self.moved.keys() - self.given.keys())]
+    def used_positions(self, row_count: int | None = None) -> list[int]:
+        """Return the positions of the rooms that any request has had.
+
+        With `row_count`, later requests are ignored, so that they do not change the order in a view of the past.
+        """
+        given = [room for room, marks in self.given.items() if row_count is None or marks[0] < 2 * row_count]
+        return [*given, *sorted(self.moved.keys() - set(given))]
 
     def calendar_at(self, seq: int) -> TermCalendar | None:
         """Return the term's dates after event `seq`, or None if it had none."""
