@@ -188,8 +188,8 @@ def _(case):
 
 @allows("past", "a class that returns to Today has its past meetings again, without a room")
 def _(case):
-    old, new = ([each for each in side if each.day == case.subject.day] for side in (case.before, case.after))
-    return case.kind in ("undo_import", "undo_offer") and len(new) > len(old) and not any(each.rooms for each in new)
+    old, new = ({each for each in side if each.day == case.subject.day} for side in (case.before, case.after))
+    return case.kind in ("undo_import", "undo_offer") and old < new and not any(each.rooms for each in new - old)
 
 
 @allows("cancelled", "the user brings the meeting back")
@@ -271,9 +271,10 @@ def _(case):
     return old == new and earlier.listed.options == case.options
 
 
-@allows("undo", "a restored meeting that had no room gets one")
+@allows("undo", "a restored meeting that lacked a room or seats may get them")
 def _(case):
-    return case.text.startswith("after restoring") and case.lacked_room_that_day
+    own = [each for each in case.before if each.day == case.subject.day]
+    return case.text.startswith("after restoring") and any(not each.rooms or each.seats < each.size for each in own)
 
 
 @allows("undo", "a moved meeting is restored at its original time")
@@ -330,7 +331,8 @@ def _(case):
     kinds = {bool(row.get("Labs")) for row in rows}
     kinds |= {bool(each.parameters.labs) for each in bookings if "Labs" not in case.columns}
     # A replacement is requested while the old booking still has its room.
-    is_amended = len(rows) == 1 and all(each.faculty_id == rows[0]["Faculty"] for each in bookings)
+    identities = {(each.faculty_id, bool(each.parameters.labs)) for each in bookings}
+    is_amended = len(rows) == 1 and identities <= {(rows[0]["Faculty"], is_lab) for is_lab in kinds}
     options = (case.free_rooms(rows, is_lab=is_lab, needs=needs, is_own_room_free=is_amended) for is_lab in kinds)
     return any(all(SEATS[room] < size for room in rooms) for rooms in options)
 

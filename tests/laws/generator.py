@@ -149,6 +149,15 @@ class Generator:
                 | {"Hours": hours}
             )
 
+    def _edit_rows_of_cancelled_class(self, section):
+        """Independent edits would seldom amend or replace a class before its cancelled meeting is over."""
+        clock, changes_faculty = self.random.choice(("8-10", "9-11", "10-12")), self.random.random() < 0.5
+        for row in self.rows:
+            if section_of_row(row) == section and changes_faculty:
+                row["Faculty"] = 3 - row["Faculty"]
+            elif section_of_row(row) == section:
+                row["Hours"] = f"{row['Hours'].rpartition(' ')[0]} {clock}"
+
     def _list(self, story):
         random = self.random
         if "changing options" in self.features and random.random() < 0.4:
@@ -172,6 +181,8 @@ class Generator:
             self.columns = [each for each in self.columns if each != column] + [column] * (column not in self.columns)
         for _ in range(random.choice((0, 1, 1, 1, 2, 3))):
             self._edit_rows()
+        if story.cancelled and random.random() < 0.6:
+            self._edit_rows_of_cancelled_class(story.cancelled[-1].section)
         rows, options = self.rows, self.options
         if "partial lists" in self.features and random.random() < 0.3:
             rows, options = self._some(rows, 0.6) or rows, [each for each in options if each != "--release-missing"]

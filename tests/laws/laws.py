@@ -50,7 +50,7 @@ def ended_meetings_stay(change):
 
 def cancelled_meetings_stay(change):
     for meeting in change.story.cancelled:
-        if change.has(meeting):
+        if change.brings_back(meeting):
             yield Violation(f"the cancelled meeting of {meeting} has returned", meeting.section, meeting)
 
 
@@ -82,8 +82,8 @@ def mail_follows_changes(change):
         )
         draft = drafts.get(f"owner:{person}")
         if draft and (old == new or "no change of room" in draft.body.lower()):
-            named = min((section for section, _, _ in old if change.action.aspects.get(section)), default="")
-            yield Violation(f"needless mail to {person}: {draft.body}", named, person)
+            section = min((name for name, _, _ in old if draft.body.startswith(name[:3])), default="")
+            yield Violation(f"needless mail to {person}: {draft.body}", section, person)
         for section, time, rooms in () if draft else sorted(old ^ new):
             # A section that joins or leaves a lecturer's class changes none of their meetings.
             if not all(any(each[1:] == (time, rooms) for each in side) for side in (old, new)):

@@ -16,7 +16,7 @@ UNDOS = {"undo_import": "import", "undo_correction": "correction"}
 
 
 class Undoable(NamedTuple):
-    """The time of a change, and the timetables before and after it. `room undo` reverses only a part of an import."""
+    """The time of a change, and the timetables before and after it. `is_partial` means that an undo reverses a part."""
 
     now: datetime
     before: list
@@ -94,9 +94,11 @@ class Story:
             self._record_edit(change)
         if kind in UNDOS:
             self.followed -= changed
+        if kind == "undo_import" and change.events:
+            self.undoable["import"] = self.undoable["import"]._replace(is_partial=True)
         if "Corrected" in change.events and not change.lecturer:
             self.undoable["correction"] = Undoable(self.now, change.before, change.after, "import" in kind)
-        self.cancelled = [each for each in self.cancelled if not change.has(each)]
+        self.cancelled = [each for each in self.cancelled if not change.brings_back(each)]
         self.taught |= {
             (each.section, self.campus.history.booking_by_number(each.number).faculty_id)
             for each in change.after
@@ -162,6 +164,11 @@ class Change:
 
     def has(self, meeting):
         return (meeting.section, meeting.time) in self._times_after
+
+    def brings_back(self, meeting):
+        """Return whether a cancelled meeting takes place after this step, possibly at the series' new hours."""
+        had_day, has_day = (any(each[:2] == meeting[:2] for each in side) for side in (self.before, self.after))
+        return self.has(meeting) or (has_day and not had_day)
 
     @cached_property
     def _times_after(self):

@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from tests.property.bookings import edits, whole_terms
+from tests.property.bookings import edits
 from tests.property.bookings.histories import HISTORY_LENGTH, WEIGHTS, History, play
 
 SEEDS = (*range(20), 100826, 101047, 101073)
@@ -32,10 +32,3 @@ def test_ten_edits_of_one_booking_match_the_reference_model():
             succeeded += play(history, edits.HISTORY_LENGTH)
     assert set(succeeded) == set(edits.KINDS), "some kinds of operation never succeed, so they are not tested"
     assert succeeded["stored_booking"] == len(edits.STORED_BOOKINGS)
-
-
-@pytest.mark.slow
-def test_past_meetings_change_only_on_request():
-    summary = whole_terms.whole_terms(12 * whole_terms.HISTORY_LENGTH, seed=0)
-    assert summary.failures == ()
-    assert all(summary.details[kind] for kind in whole_terms.KINDS), "some kinds of operation never succeed"

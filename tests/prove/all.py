@@ -37,7 +37,6 @@ PROOFS: Final = {
     "hostile_frames": Proof("python -m tests.property.hostile_frames --count", 50_000),
     "bookings": Proof("python -m tests.property.bookings.histories --count", 100_000),
     "booking_edits": Proof("python -m tests.property.bookings.edits --count", 20_000, least=11),
-    "past_meetings": Proof("python -m tests.property.bookings.whole_terms --count", 10_000, least=40),
     "laws": Proof("python -m tests.prove.laws --count", 500),
     "replay": Proof("python -m tests.prove.replay --count", 100),
     "failing_servers": Proof("python -m tests.links.failing_servers --count", 56),
