@@ -130,7 +130,7 @@ def _ask_stopped_faculty(_faculty, _endpoint, request, *_, **__):
 
 
 @contextmanager
-def opened_campus():
+def opened_campus(format_level=NEWEST_LEVEL):
     """Replace the sockets, the log's files, the clock and the source of ids. Yield a campus with an empty term."""
     replacements = {
         "nodes.rooms.client.direct.DirectClient": lambda *arguments: MemoryConnection(_CurrentDriver(), *arguments),
@@ -166,7 +166,7 @@ def opened_campus():
         ID_SOURCE.seed("setup")
         campus = Campus(create_configured_machine(config)).connect()
         campus.driver.begin_epoch()
-        campus.driver.do(ChangeDirectory("activate", FormatLevelRaised(NEWEST_LEVEL), OPERATOR_ACTOR))
+        campus.driver.do(ChangeDirectory("activate", FormatLevelRaised(format_level), OPERATOR_ACTOR))
         for words in SETUP:
             outcome = run_command(*words)
             assert outcome.status == 0, outcome

@@ -68,8 +68,8 @@ class UndoPlan(NamedTuple):
     def all_changes(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
         """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
         refused_keys = {_key_of(change) for change in refused}
-        undone = [change for step in self.steps for change in step.changes if _key_of(change) not in refused_keys]
-        return [*self.skipped_changes, *refused, *undone, *self.reopened]
+        planned = [*(change for step in self.steps for change in step.changes), *self.reopened]
+        return [*self.skipped_changes, *refused, *(change for change in planned if _key_of(change) not in refused_keys)]
 
 
 def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -> UndoPlan:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
 from uuid import uuid4
@@ -30,6 +30,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.import_changes import (
     ImportChange,
     ImportChanges,
+    Obstacle,
     import_changes,
     import_of_event,
     last_import,
@@ -90,6 +91,8 @@ def send_undo(
     if had_continued := log.query_after(has_continued, undo_sender.receipt):
         preview = preview_undo(log, actor, import_id, whole_term=preview.whole_term)
     refused = undo_sender.send_steps(preview.plan, import_id, preview.seq, on_progress)
+    if preview.plan.reopened:
+        refused += log.query_after(partial(_still_dismissed, preview.plan.reopened), undo_sender.receipt)
     return UndoResult(preview.plan.all_changes(refused), refused, had_continued, undo_sender.receipt)
 
 
@@ -126,6 +129,12 @@ def _build_stop_request(
             attribution = Attribution(undone_import_id=imported.import_id)
             return DirectoryRequest(str(uuid4()), start, attribution=attribution), actor.role_for([faculty_id])
     return None
+
+
+def _still_dismissed(reopened: Sequence[ImportChange], history: RequestHistory) -> list[ImportChange]:
+    """Return the denials that did not return. Below format level 6, a superseded import's stop request logs nothing."""
+    dismissed = (change for change in reopened if history.booking_by_number(change.request).dismissed_seq)
+    return [change._replace(obstacle=Obstacle.REFUSED) for change in dismissed]
 
 
 def _has_import_continued(preview: UndoPreview, stop: Receipt | None, history: RequestHistory) -> bool:

@@ -326,5 +326,7 @@ def _may_change_directory(actor: str, record: events.Record) -> bool:
         return actor == events.faculty_actor(record.faculty_id)
     if isinstance(record, _IMPORT_CHANGES) and set(map(events.faculty_actor, record.faculty_ids)) == {actor}:
         return True
+    if isinstance(record, directory.ImportStarted) and not record.faculty_ids:  # an undo that stops no import
+        return True
     is_web_allowed = not isinstance(record, directory.ErasureOrdered)
     return events.is_operator(actor) or (is_web_allowed and actor.startswith("web:"))

@@ -21,7 +21,13 @@ from projections.rooms.directory.commands import (
     SUPERSEDED,
     ChangeDirectory,
 )
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL, NEWEST_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL
+from projections.rooms.directory.format_levels import (
+    MOMENTS_LEVEL,
+    NEWEST_LEVEL,
+    POSITIONS_LEVEL,
+    SETTINGS_LEVEL,
+    SIXTH_LEVEL,
+)
 from projections.rooms.directory.grants import FEED_REPLACED, GRANTS_EVER_MAX, GRANTS_MAX, LINK, VISITOR_ROLE, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import PEOPLE_MAX, Person
@@ -60,7 +66,10 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
             return Refused(Result(transaction_id, commands.UNAVAILABLE, code, reason))
         return ReadResult(invalid_result(transaction_id, code, truncate_reason(reason)))
     success = Result(transaction_id, commands.ACCEPTED)
-    if record is None or _stops_superseded_import(state.directory, command):
+    if isinstance(record, events.ImportStarted) and _stops_superseded_import(state.directory, command):
+        # Without faculties it stops no import. As an event of the undo, it still reopens the dismissed denials.
+        record = record._replace(faculty_ids=()) if state.directory.format_level >= SIXTH_LEVEL else None
+    if record is None:
         return ReadResult(success, state.directory.seq)
     changes = [event_of(each, command.actor, request_id_of(transaction_id)) for each in (*revocations, record)]
     withdrawals = _withdraw_requests(state, record.account) if isinstance(record, events.PersonRemoved) else []
@@ -283,9 +292,7 @@ def _start_import(directory: Directory, change: events.ImportStarted) -> events.
 
 def _stops_superseded_import(directory: Directory, command: ChangeDirectory) -> bool:
     """Return whether an undo's empty import arrives after a newer import, which it must not supersede."""
-    if not isinstance(command.change, events.ImportStarted) or command.attribution is None:
-        return False
-    return command.attribution.undone_import_id in directory.superseded_imports
+    return command.attribution is not None and command.attribution.undone_import_id in directory.superseded_imports
 
 
 def _check_mail_position(directory: Directory, position: events.MailPositionSaved, now_us: int) -> None:

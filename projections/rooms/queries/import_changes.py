@@ -214,6 +214,14 @@ class _ImportReader:
             return self._with_past(change._replace(obstacle=Obstacle.MEETINGS_ENDED), current, current, whole)
         return self._with_past(change._replace(at=(ALWAYS - ended).periods()), current, target, whole)
 
+    def _dismissal_of(self, denial: Booking) -> ImportChange:
+        """Dismiss a denial, except for the meetings that have ended since, although they had no room."""
+        change, whole = _build_change(UndoAction.DISMISS, denial), denial.to_state()
+        ended = meetings_ending_in(denial.requirements, self._period_since(denial, denial.number))
+        target = whole._replace(released=ALWAYS - ended)
+        change = self._with_past(change, whole._replace(released=NEVER), target, whole)
+        return change._replace(at=(ALWAYS - ended).periods()) if change.kept else change
+
     def _with_past(
         self, change: ImportChange, current: BookingState, target: BookingState, whole: BookingState
     ) -> ImportChange:
@@ -238,10 +246,7 @@ class _ImportReader:
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:
         ended_seq = booking.ended_seq
         if booking.state == DENIED and not booking.dismissed_seq:
-            change = _build_change(UndoAction.DISMISS, booking)
-            ended = meetings_ending_in(booking.requirements, self._period_since(booking, booking.number))
-            kept = tuple(booking.dated_times(ended).occurrences())  # the class has met, although without a room
-            yield change._replace(at=(ALWAYS - ended).periods(), kept=kept) if kept else change
+            yield self._dismissal_of(booking)
             if hand_booking := self._hand_bookings.get(booking.number):
                 yield _build_change(UndoAction.WITHDRAW, hand_booking, Obstacle.BOOKED_AGAIN)
         if booking.state not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:

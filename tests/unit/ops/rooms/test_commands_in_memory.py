@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from ops.lab.scratch_directory import find_free_base_port
+from projections.rooms.audit.checker import check_rooms
 from tests.laws.campus import opened_campus, run_command
 from tests.laws.timetable import read_timetable
 from tests.unit.ops.command import aulario
@@ -71,5 +72,21 @@ def test_undo_of_a_dismissal_is_refused(campus):
 def test_only_a_whole_undo_removes_the_past_of_a_class_without_a_room(campus, options, past_count):
     import_list("--yes")
     campus.connect("2035-09-11 09:00")
-    assert run_command("undo-import", "--yes", *options).status == 0
+    outcome = run_command("undo-import", "--yes", "-o", "json", *options)
+    assert [len(row["past_meetings"]) for row in outcome.rows] == [2 - past_count] * 2
     assert sum(meeting.section == "Bio 01" for meeting in read_timetable(campus.history)) == past_count
+
+
+@pytest.mark.parametrize(("level", "status"), [(5, 1), (6, 0)])
+def test_dropped_class_returns_although_another_import_followed(level, status):
+    with opened_campus(level) as campus:
+        import_list("--yes")
+        Path("list.csv").write_text("Faculty,Course,Students,Hours\n1,Art 01,20,Mo 8-10\n")
+        dropping_id = run_command("import", "list.csv", "--yes", "--release-missing").stderr.split()[-3]
+        Path("list.csv").write_text("Faculty,Course,Students,Hours\n1,Art 01,25,Mo 8-10\n")
+        run_command("import", "list.csv", "--yes")
+        latest_imports = dict(campus.history.directory.latest_imports)
+        assert run_command("undo-import", dropping_id, "--yes", "--as", "faculty:1").status == status
+        assert ("Biology 01" in run_command("today").stdout) == (status == 0)
+        assert campus.history.directory.latest_imports == latest_imports, "the undo has stopped the later import"
+        assert check_rooms(campus.driver.batches) == []
