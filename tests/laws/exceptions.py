@@ -233,6 +233,11 @@ def _(case):
     return case.text.startswith("no mail") and (is_first or has_first_accounts)
 
 
+@allows("mail", "a lecturer's parallel groups may swap their rooms")
+def _(case):
+    return case.text.startswith("needless") and case.kind.startswith("swap") and case.has_parallel_rows
+
+
 @allows("mail", "one's own action is no news")
 def _(case):
     return case.change.lecturer == case.subject

@@ -30,14 +30,14 @@ WEIGHTS_BY_FEATURE = {
     "API": {"import_rows": 2, "resize_by_api": 0.5, "hold": 1},
     "undo": {"undo_import": 3, "undo_correction": 3},
     "bookings": {"book": 1.5, "release": 1, "release_room": 0.5, "dismiss": 2},
-    "changes": {"resize": 1, "require_feature": 0.5, "rename": 0.5, "change_hours": 2, "change_last_day": 0.7},
+    "changes": {"resize": 1, "require_feature": 1, "rename": 0.5, "change_hours": 2, "change_last_day": 0.7},
     "lecturers": {"hand_over": 1, "substitute": 1},
-    "meetings": {"cancel": 3, "restore": 4, "reschedule": 1.5, "move_meeting": 2, "swap_meeting": 2},
+    "meetings": {"cancel": 3, "restore": 4, "reschedule": 1.5, "move_meeting": 2, "swap_meeting": 3},
     "rooms": {"move_room": 1.5, "swap_rooms": 1.5, "close_room": 2, "reopen_room": 2},
     "offers": {"accept_offer": 5, "undo_offer": 3},
     "exams": {"book_exam": 2, "resize_exam": 3},
-    "requests": {"set_rules": 4, "ask": 3, "approve": 3, "reject": 2, "withdraw": 2},
-    "calendar": {"add_holiday": 1, "close_term": 1},
+    "requests": {"set_rules": 4, "ask": 3, "approve": 12, "reject": 10, "withdraw": 6},
+    "calendar": {"add_holiday": 1, "close_term": 8},
 }
 KINDS = ("import_list", *(kind for weights in WEIGHTS_BY_FEATURE.values() for kind in weights))
 

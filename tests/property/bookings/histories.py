@@ -246,7 +246,7 @@ def histories(count, seed):
     return run_histories(NAME, History, HISTORY_LENGTH, WEIGHTS, count, seed)
 
 
-def run_histories(name, new_history, length, kinds, count, seed, play=play):
+def run_histories(name, new_history, length, kinds, count, seed):
     began_s, succeeded, failures = time.monotonic(), Counter(), []
     for history_seed, done in enumerate(range(0, count, length), seed):
         history = new_history(history_seed)
