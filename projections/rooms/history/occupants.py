@@ -67,6 +67,10 @@ class RoomOccupants(RequestColumns):
 
         return conflicts
 
+    def used_positions(self, term: TermRoomHistory, seq: int) -> list[int]:
+        """Return the positions of the rooms that may have occupants, in the order that they had after event `seq`."""
+        return term.used_positions(self.row_count_until(seq))
+
     def room_occupants(
         self, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None
     ) -> Iterator[OccupiedRoom]:
@@ -75,8 +79,7 @@ class RoomOccupants(RequestColumns):
         `rooms` limits the result to these single rooms and the joined rooms that contain them.
         """
         catalog_rooms = term.catalog_at(seq).rooms
-        positions = term.used_positions(self.row_count_until(seq))
-        for position in (position for position in positions if position < len(catalog_rooms)):
+        for position in (position for position in self.used_positions(term, seq) if position < len(catalog_rooms)):
             room = catalog_rooms[position]
             if rooms is None or room.id in rooms or (room.parts and any(part in rooms for part in room.parts)):
                 for mark in self.occupant_marks(term, position, seq):
@@ -98,7 +101,7 @@ class RoomOccupants(RequestColumns):
         examples: dict[Hashable, OccupiedRoom] = {}
         masks: dict[Hashable, int] = defaultdict(int)
         pending_rows = set()
-        for position in term.used_positions(self.row_count_until(seq)):
+        for position in self.used_positions(term, seq):
             bits = term.catalog.bits[position]
             for mark in self.occupant_marks(term, position, seq):
                 row = mark // 2

@@ -74,7 +74,7 @@ class ChangedClasses:
 
     def compare(self) -> Iterator[ClassChange]:
         history, now = self._history, self._history.moment(self._last_seq)
-        additions = _additions_to_known_sections(history, self._imported_steps)
+        additions = _additions_to_known_sections(history, self._imported_steps, self._last_seq)
         for step in additions:
             self._join([step.after])
         self._steps = sorted(dict.fromkeys((*self._steps, *additions)), key=lambda step: step.seq)
@@ -110,8 +110,13 @@ class ChangedClasses:
                 self._rows |= dict.fromkeys(rows, largest)
 
 
-def _additions_to_known_sections(history: RequestHistory, steps: Sequence[BookingStep]) -> list[BookingStep]:
-    """Return the steps in which an import gives a further booking to a section that already has instructors."""
+def _additions_to_known_sections(
+    history: RequestHistory, steps: Sequence[BookingStep], last_seq: int
+) -> list[BookingStep]:
+    """Return the steps in which an import gives a further booking to a section that already has instructors.
+
+    A booking at the section's own times is a parallel class, which only shares its name.
+    """
     first_bookings: dict[Hashable, Booking] = {}
     for term in {step.after.term.name for step in steps}:
         names = (name for step in steps for name in step.after.registered_names)
@@ -123,7 +128,9 @@ def _additions_to_known_sections(history: RequestHistory, steps: Sequence[Bookin
     additions = []
     for step in steps:
         earlier = (first_bookings.get(key, step.after) for key in section_keys_by_kind(step.after))
-        if any(booking.row < step.after.row and not _was_made_with(booking, step) for booking in earlier):
+        known = [each.at(last_seq) for each in earlier if each.row < step.after.row and not _was_made_with(each, step)]
+        times = Times.of(step.after.hours)
+        if known and not any(each.state != RELEASED and times.overlaps(Times.of(each.hours)) for each in known):
             additions.append(step)
     return additions
 

@@ -57,6 +57,6 @@ class Occupancy:
         """Yield the term's own occupants that conflict with a request for `hours` in any of the single `rooms`."""
         rooms &= self.occupied_during(hours)
         find_conflicts = self._history.conflict_finder(self._term, self._seq, hours)
-        for position in self._term.used_positions(self._history.row_count_until(self._seq)):
+        for position in self._history.used_positions(self._term, self._seq):
             if self._term.catalog.bits[position] & rooms:
                 yield from reversed(list(find_conflicts(position)))

@@ -199,8 +199,7 @@ class RoomStatusQuery:
         history, catalog = self._history, term.catalog_at(seq)
         shared_states, find_conflicts = _all_rooms_in_state(catalog, SHARED), history.conflict_finder(term, seq, hours)
         calendar = term.calendar_at(seq)
-        positions = term.used_positions(history.row_count_until(seq))
-        for position in (position for position in positions if position < len(catalog.rooms)):
+        for position in (position for position in history.used_positions(term, seq) if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
             rooms = assigned_room.parts or (assigned_room.id,)
             if room_ids is not None and room_ids.isdisjoint(rooms):
