@@ -382,7 +382,11 @@ def _(case):
     return has_new_name and {each.time for each in coming} != case.change.wanted_times(case.rows)
 
 
-@allows("named effect conflict last_list mail twice", "a list covers only its own faculties", ends_history=True)
+@allows(
+    "named cancelled effect conflict complete last_list mail twice",
+    "a list covers only its own faculties",
+    ends_history=True,
+)
 def _(case):
     former = {case.booking_before(each).faculty_id for each in case.change.coming(case.before) or case.before}
     return case.rows and former - {row["Faculty"] for row in case.listed.rows}
