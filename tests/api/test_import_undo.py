@@ -140,7 +140,7 @@ def test_coordinator_undoes_an_import_from_its_result_or_the_log(api, writer, im
         None,
     ]
     assert other.get(undo_url).status == other.post(undo_url).status == 403
-    assert "One section reinstated" in coordinator.page(undo_url)
+    assert "One booking reinstated" in coordinator.page(undo_url)
     assert timetable(api, writer.term) != before
 
     assert "the import was undone" in coordinator.page(coordinator.post(undo_url).headers["Location"])
