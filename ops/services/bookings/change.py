@@ -11,7 +11,7 @@ from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor
 from ops.services.bookings.correction_scope import CorrectionScope
 from ops.services.bookings.fields import BookingFields
-from ops.services.bookings.restoration import with_former_room
+from ops.services.bookings.restoration import restore_in_former_room
 from ops.services.bookings.times import describe_dates, describe_hours, parse_dates, parse_hours
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound
@@ -84,7 +84,7 @@ def plan_change(
     def build() -> CorrectPlacements:
         editor = BookingEditor(confirmed_state(booking), empty)
         if change.restore and (day := change.days.start) is not None:
-            return with_former_room(history, editor, editor.restore_meeting(day, during=change.during))
+            return restore_in_former_room(history, editor, day, during=change.during)
         return _build_amendment(editor, change, notes)
 
     command, problem = attempt.build(empty, change.days, build, "id" if change.fields.when is None else "when")

@@ -12,7 +12,7 @@ from ops.services.bookings.correction_scope import CorrectionScope, InvalidCorre
 from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.displaced_sections import moves_back_to_reopened_rooms
 from ops.services.bookings.fields import BookingFields
-from ops.services.bookings.restoration import with_former_room
+from ops.services.bookings.restoration import restore_in_former_room
 from ops.services.bookings.swaps import require_swap
 from ops.services.days import DayRange
 from ops.services.errors import InvalidInput
@@ -139,7 +139,7 @@ def _build_command(
             amendments.append(amendment)  # the servers refuse it
         elif correction.restores and (day := correction.days.on):
             editor = BookingEditor(booking, command._replace(at=None))
-            return with_former_room(history, editor, editor.restore_meeting(day, during=scope.hours))
+            return restore_in_former_room(history, editor, day, during=scope.hours)
         else:
             amendments.append(BookingEditor(booking, command).validate_amendment(amendment, scope))
     return command._replace(amendments=tuple(amendments))

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from nodes.rooms.principals import Principal
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor, SelectedMeetings
-from ops.services.bookings.restoration import with_former_room
+from ops.services.bookings.restoration import restore_in_former_room
 from ops.services.bookings.swaps import find_swaps, require_swap
 from ops.services.plans import Actor, CommandPlan
 from projections.rooms.commands import CorrectPlacements
@@ -74,7 +74,7 @@ def plan_restoration(
 ) -> CommandPlan[CorrectPlacements]:
     """Plan that a cancelled or moved meeting takes place at its original time, which `meeting` names."""
     editor, role = _editor_and_role(history, actor, meeting, attempt)
-    return CommandPlan(with_former_room(history, editor, editor.restore_meeting(meeting.day, meeting.start)), role)
+    return CommandPlan(restore_in_former_room(history, editor, meeting.day, meeting.start), role)
 
 
 def _editor_and_role(

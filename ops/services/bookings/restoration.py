@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 from ops.services.bookings.booking_editor import BookingEditor
 from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times
 from projections.rooms.events import is_operator
 from projections.rooms.history.booking import Booking
@@ -12,8 +15,11 @@ from projections.rooms.policies.best_fit import rooms_suitable_for
 from projections.rooms.queries.availability import Availability
 
 
-def with_former_room(history: RequestHistory, editor: BookingEditor, command: CorrectPlacements) -> CorrectPlacements:
+def restore_in_former_room(
+    history: RequestHistory, editor: BookingEditor, on: date, start: int | None = None, during: Hours = ()
+) -> CorrectPlacements:
     """Return a restoration with the meeting's former room, if that is free. Otherwise the servers choose one."""
+    command = editor.restore_meeting(on, start, during)
     faculty_id, transaction_id = editor.key
     bookings = history.bookings_with_id(transaction_id, faculty_id)
     booking = next(each for each in bookings if each.term.name == command.term)
