@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 __all__ = [
     "Booking", "ChangedValue", "Client", "Error", "Event", "ImportResult", "InvalidArgument", "Log", "LogUnavailable",
-    "Meeting", "MissingSection", "PositionNotInLog", "Receipt", "Refused", "Result", "SectionResult", "Status",
-    "Unavailable", "UnknownOutcome", "connect", "open_log",
+    "Meeting", "MissingMember", "MissingSection", "PositionNotInLog", "Receipt", "Refused", "Result", "SectionResult",
+    "Status", "Unavailable", "UnknownOutcome", "connect", "open_log",
 ]  # fmt: skip
 
 if TYPE_CHECKING:
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
         Event,
         ImportResult,
         Meeting,
+        MissingMember,
         MissingSection,
         Receipt,
         Result,

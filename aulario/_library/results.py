@@ -130,6 +130,15 @@ class MissingSection:
 
 
 @dataclass(frozen=True, kw_only=True)
+class MissingMember:
+    """A section that has left the list, while its cross-listed class goes on."""
+
+    faculty_id: int
+    name: str
+    released: bool
+
+
+@dataclass(frozen=True, kw_only=True)
 class ImportResult:
     """`sections` has a result for each row, in order. `counts` counts them by status, and `changes` by change."""
 
@@ -140,6 +149,7 @@ class ImportResult:
     import_id: str | None
     warning: str | None
     notes: tuple[str, ...] = field(default=(), repr=False)
+    missing_members: tuple[MissingMember, ...] = field(default=(), repr=False)
 
 
 RESULT_TYPES: Final[Mapping[str, Any]] = {

@@ -19,6 +19,7 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.plan_types import Unassigned
 from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.replacements import OTHER_PART_REFUSED
 from projections.rooms.planning.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
@@ -89,7 +90,7 @@ def reason_in_words(
     if row.is_released or result is None or result.status == ACCEPTED:
         return translate("imports.reasons.released")
     cause = _cause_in_words(row, result, shortage, translate)
-    return translate("imports.reasons.kept", cause=cause, bookings=bookings) if row.is_refused else cause
+    return translate("imports.reasons.kept", cause=cause, bookings=bookings) if row.is_refused and bookings else cause
 
 
 def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned | None, translate: Translations) -> str:
@@ -99,6 +100,8 @@ def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned 
         return str(translate_refusal(result.reason, translate)) or fallback
     if row.is_refused and row.original and any(change.field == NEEDS and change.after for change in row.changes):
         return translate("imports.reasons.no_features")
+    if row.is_refused and result.reason == OTHER_PART_REFUSED:
+        return translate("imports.reasons.other_part")
     if row.is_refused:
         return translate("imports.reasons.no_room" if row.original else "imports.reasons.no_second_room")
     if shortage is not None:

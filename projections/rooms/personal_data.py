@@ -78,7 +78,7 @@ DETAILS: Final = ByKey({"title": TITLE, "instructor": NAME}, default=TEXT)
 
 _ORIGIN_FACTS: Final = (
     "beside_classes", "dates", "first", "hours", "id", "last", "members", "needs", "replaces", "room", "room_counts",
-    "seats", "series", "sources", "weeks",
+    "rooms_kept", "seats", "series", "sources", "weeks",
 )  # fmt: skip
 _ORIGIN: Final = ByKey(
     {**dict.fromkeys(_ORIGIN_FACTS, NOT_PERSONAL), "name": TITLE, "#": DIGEST, "accounts": DIGEST, "meanings": DIGEST},

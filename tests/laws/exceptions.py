@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import timedelta
-from itertools import combinations, permutations, product
+from itertools import combinations, permutations
 from typing import NamedTuple
 
 from tests.laws.campus import SEATS
@@ -411,60 +411,6 @@ def _(case):
 
 
 # -- Known faults of resent lists
-
-
-@known_fault("named twice effect conflict complete seats again last_list", "a list cannot regroup its classes")
-def _(case):
-    now = case.story.now
-    numbers = [{each.number for each in side if not each.has_ended(now)} for side in (case.before, case.after)]
-    kinds_of_row = {(row.get("Room"), row.get("Weeks"), row.get("Labs")) for row in case.rows}
-    is_divided = max(map(len, numbers)) > 1 or len(kinds_of_row) > 1 or (case.rows[1:] and "--apart" in case.options)
-    return case.listed and (len(case.sections) > 1 or is_divided or case.has_parallel_rows)
-
-
-@known_fault("mail", "mail does not follow parallel or cross-listed classes that a list regroups", ends_history=False)
-def _(case):
-    was_cross_listed = "--cross-listed" in case.options and case.story.had_value(case.section, "Taught with")
-    return "import" in case.kind and (case.has_parallel_rows or len(case.sections) > 1 or was_cross_listed)
-
-
-@known_fault("effect", "a class does not move to a room that is named or free later", ends_history=False)
-def _(case):
-    return case.aspect == ROOM and case.former_rows and all(each.rooms for each in case.change.coming(case.after))
-
-
-@known_fault("named twice mail effect last_list", "a row with new times loses its lab if the column is omitted")
-def _(case):
-    is_omitted = case.rows and "Labs" not in case.columns and case.story.had_value(case.section, "Labs")
-    return is_omitted and TIME in case.change.action.aspects[case.section]
-
-
-@known_fault("named past mail complete", "a new class takes the booking of its exam at the same hours")
-def _(case):
-    name = case.section.removesuffix(" exam")
-    rows = {**case.story.rows, **case.listed.sections} if case.listed else {}
-    pairs = product(rows.get(name, ()), rows.get(f"{name} exam", ()))
-    return any(overlap(row, exam) for row, exam in pairs)
-
-
-@known_fault("past", "the replacement of a class that was ended by hand books past meetings")
-def _(case):
-    return case.rows and case.was_edited and not case.change.coming(case.before) and case.aspect == TIME
-
-
-@known_fault("complete", "a faculty whose rows are all cancelled is taken for absent", ends_history=False)
-def _(case):
-    listed_faculties = {rows[0]["Faculty"] for rows in case.listed.sections.values()}
-    return not case.rows and case.former_rows[0]["Faculty"] not in listed_faculties
-
-
-@known_fault("outputs", "a renamed class without a room stays in its former lecturer's feed", ends_history=False)
-def _(case):
-    sections = {each.section for each in case.change.after if case.subject in each.people and not each.rooms}
-    return any(
-        len({row["Course"] for row in (*case.story.earlier_rows[name], *case.listed_rows(name))}) > 1
-        for name in sections
-    )
 
 
 @known_fault("export", "an export does not describe an edited, divided or shared class exactly", ends_history=False)

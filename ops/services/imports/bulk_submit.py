@@ -1,12 +1,12 @@
 """Submit the requests of an import in the steps of its preview, so that each gets the rooms shown there.
 
-Changed rows amend their requests. Where that is impossible, the new rooms are requested before the old are released.
+Changed rows amend their requests. Otherwise new requests replace the bookings, all together or not at all.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Sequence, Set
+from collections import deque
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
 from typing import Final
 from uuid import uuid4
@@ -22,27 +22,28 @@ from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import NOT_RETRIED, DirectoryRequest, Receipt, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReinstateRequest, ReleaseRequest, Res
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 from ops.services.bookings.submit import PAST_CHANGED, ignored_requirements_warning, were_hours_ignored
 from ops.services.imports.continuation import import_digest
 from ops.services.imports.errors import FacultyUnreachable, ImportInterrupted, ImportRefused
 from ops.services.imports.preview_mismatches import PreviewMismatch
 from ops.services.server_requests import is_unanswered, refusal_error
-from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
+from ops.text.reasons import IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from ops.text.room_ranges import abbreviate_room_ids
 from projections.rooms.commands import ACCEPTED, OVERTAKEN, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
+from projections.rooms.planning.dry_run import requirements_to_send
 from projections.rooms.planning.preview import (
     ImportedRequest,
     ImportOptions,
     ListPreview,
     PreviewMove,
 )
-from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.preview_results import PreviewRow, Replacement
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
 SILENT_MAX: Final = 8
@@ -105,6 +106,8 @@ class BulkSubmission:
         """The events that amended them."""
         self.withdrawn_ids: set[str] = set()
         """The transaction ids of the missing rows that have been released or dismissed."""
+        self.lost_bookings: dict[SupersededAllocation, str] = {}
+        """The bookings that were released for a failed replacement and could not return, with their names."""
         self.move_refusal: str | None = None
         """Why the servers refused moves, amendments or a release. Nothing more is sent; preview the import again."""
         self.is_halted = False
@@ -127,10 +130,6 @@ class BulkSubmission:
             for step in (preview.first, preview.planned, preview.last)
         ]
         self._requests = {row.wish.transaction_id: row.wish for row in rows if not (row.seq or row.is_refused)}
-        self._rows_by_superseded_allocation = defaultdict[SupersededAllocation, list[PreviewRow]](list)
-        for row in rows:
-            for allocation in row.former:
-                self._rows_by_superseded_allocation[allocation].append(row)
         self.total = len(self._requests.keys() | self.results.keys())
         """The number of requests that have been sent or are to be sent."""
         self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
@@ -140,14 +139,7 @@ class BulkSubmission:
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves, self._moves_transaction_id = preview.moves, str(uuid4())
         self._original_requests = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
-        self._amendments = _assign_transaction_ids(
-            NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments
-        )
-        self._room_changes = _assign_transaction_ids(preview.room_changes)
-        self._series_exception_corrections = {
-            index: _assign_transaction_ids(rows[index].exceptions) for index, _ in preview.replacements
-        }
-        self._pending_replacements = deque(preview.replacements)
+        self._steps = deque(map(_with_transaction_ids, preview.steps))
 
     @property
     def requests(self) -> Sequence[ImportedRequest]:
@@ -251,12 +243,7 @@ class BulkSubmission:
         self._unanswered_count, self.is_halted, self.move_refusal = 0, False, None
         self.mismatches.clear()
         self._require_keys()
-        is_replaced = (
-            self._withdraw_missing_rows()
-            and self._send_corrections(self._amendments)
-            and self._replace_allocations(stops_on_signals)
-        )
-        if not (is_replaced and self._send_corrections(self._room_changes)):
+        if not (self._withdraw_missing_rows() and self._send_steps(stops_on_signals)):
             self.is_halted = True
             return
         is_stalled = False
@@ -319,66 +306,114 @@ class BulkSubmission:
             self.withdrawn_ids.add(self._bookings_to_withdraw.popleft().transaction_id)
         return True
 
-    def _send_corrections(self, corrections: deque[CorrectPlacements]) -> bool:
-        """Send corrections, removing each once it is applied. Return whether all were applied."""
-        while corrections:
-            batch, changes = corrections[0].amendments, corrections[0].changes
-            principal = self._principal_for_faculty((batch or changes)[0].faculty_id)
-            command = corrections[0]._replace(
-                term=self._term,
-                actor=str(principal),
-                reason=ROW_CHANGED,
-                since=self._first_day,
-                read_seq=self._read_seq,
-            )
-            answer = self._ask_primary(correction_request(command), principal)
-            if isinstance(answer, Res):
-                self.move_refusal = answer.reason or answer.status
-                return False
-            corrections.popleft()
-            if isinstance(answer, TermChangeReply) and answer.receipt is not None:
-                self.amendment_seqs.append(answer.receipt.seq)
-            self.amended_ids.update(amendment.transaction_id for amendment in batch)
-            for change in changes:  # a later step repeats the request, to fetch its new room
-                self.results.pop(change.transaction_id, None)
+    def _send_steps(self, stops_on_signals: bool) -> bool:
+        """Send the steps, removing each once it is applied. Return whether all were applied."""
+        while self._steps and not self._should_halt:
+            step = self._steps[0]
+            if not (self._replace(step, stops_on_signals) if isinstance(step, Replacement) else self._correct(step)):
+                break
+            self._steps.popleft()
+        return not self._steps
+
+    def _correct(self, correction: CorrectPlacements) -> bool:
+        principal = self._principal_for_faculty((correction.amendments or correction.changes)[0].faculty_id)
+        command = correction._replace(
+            term=self._term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day, read_seq=self._read_seq
+        )
+        answer = self._ask_primary(correction_request(command), principal)
+        if isinstance(answer, Res):
+            self.move_refusal = answer.reason or answer.status
+            return False
+        if isinstance(answer, TermChangeReply) and answer.receipt is not None:
+            self.amendment_seqs.append(answer.receipt.seq)
+        self.amended_ids.update(self._requests.keys() & {each.transaction_id for each in correction.amendments})
+        for change in correction.changes:  # a later step repeats the request, to fetch its new room
+            self.results.pop(change.transaction_id, None)
         return True
 
-    def _replace_allocations(self, stops_on_signals: bool) -> bool:
-        """Request each replacement, and then release what it replaces. Return whether all of them have a result."""
-        rows = self.preview.rows
-        while self._pending_replacements and not self._should_halt:
-            index, replaced_allocations = self._pending_replacements[0]
-            requests = [] if rows[index].seq else [rows[index].wish]
-            self._send_requests(self._select_unresolved_requests(requests), stops_on_signals)
-            if self._select_unresolved_requests(requests):
-                return False
-            is_accepted = all(self.results[request.transaction_id].status == ACCEPTED for request in requests)
-            if is_accepted and not self._send_corrections(self._series_exception_corrections[index]):
-                return False
-            for allocation in replaced_allocations:
-                successors = [
-                    row.result if row.seq else self.results.get(row.wish.transaction_id)
-                    for row in self._rows_by_superseded_allocation[allocation]
-                ]
-                if not all(response is not None and response.status == ACCEPTED for response in successors):
-                    continue
-                if not self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED):
-                    return False
-            self._pending_replacements.popleft()
-        return not self._pending_replacements
+    def _replace(self, step: Replacement, stops_on_signals: bool) -> bool:
+        """Send a replacement, or reverse it if any of it is refused. After an interruption it can be sent again."""
+        accepted, releases = list[PreviewRow](), dict[SupersededAllocation, int]()
 
-    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str) -> bool:
-        """Release a booking. Return False if it has changed since the preview."""
+        def request(part: PreviewRow) -> bool:
+            response = self._request_part(part.wish, stops_on_signals)
+            if response is None or _is_unresolved(response):
+                return False
+            if response.status == ACCEPTED:
+                accepted.append(part)
+            if response.status != part.result.status:
+                self.move_refusal = f"{part.wish.names[0]}: {describe_result(response)}"
+            return self.move_refusal is None
+
+        def release(allocation: SupersededAllocation) -> bool:
+            if seq := self._release_allocation(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED):
+                releases[allocation] = seq
+            return bool(seq)
+
+        if (
+            all(request(part) for part in step.parts if part.original is None)
+            and all(self._correct(correction) for part in step.parts for correction in part.exceptions)
+            and all(map(release, step.former))
+            and all(map(request, step.retries))
+        ):
+            return True
+        if self.move_refusal is not None:
+            self._reverse_replacement(step, accepted, releases)
+        return False
+
+    def _request_part(self, request: ImportedRequest, stops_on_signals: bool) -> Res | None:
+        """Send a request even if submission is about to pause, which must not leave a replacement half done."""
+        responses = []
+
+        def record(faculty_id: int, response: Res) -> bool:
+            responses.append(response)
+            return self._record_result(faculty_id, response)
+
+        request_list(
+            self._sender, [(request.faculty_id, self._build_program_request(request))], record, stops_on_signals
+        )
+        return responses[0] if responses else None
+
+    def _reverse_replacement(
+        self, step: Replacement, accepted: Sequence[PreviewRow], releases: Mapping[SupersededAllocation, int]
+    ) -> None:
+        """Withdraw the accepted parts and reinstate the released bookings, given the events of their releases."""
+        for part in accepted:
+            if part in step.retries:  # only these can occupy the former rooms
+                self._withdraw_part(part.wish)
+        for allocation, seq in releases.items():
+            request = ReinstateRequest(allocation.transaction_id, allocation.faculty_id, IMPORT_UNDONE, seq)
+            if isinstance(self._ask_primary(request, self._principal_for_faculty(allocation.faculty_id)), Res):
+                names = {name: None for part in step.parts if allocation in part.former for name in part.wish.names}
+                self.lost_bookings[allocation] = " / ".join(names)
+        for part in accepted:
+            # A part keeps its room if its class would otherwise have none.
+            if part not in step.retries and any(each not in self.lost_bookings for each in part.former):
+                self._withdraw_part(part.wish)
+
+    def _withdraw_part(self, request: ImportedRequest) -> None:
+        is_undo = self._sender.config.logged.format_level >= MOMENTS_LEVEL
+        self._release_allocation(request.transaction_id, request.faculty_id, IMPORT_UNDONE, is_undo=is_undo)
+        self.results.pop(request.transaction_id, None)
+
+    def _release_allocation(self, transaction_id: str, faculty_id: int, reason: str, *, is_undo: bool = False) -> int:
+        """Release a booking and return the event, or 0 if the booking has changed since the preview."""
         request = ReleaseRequest(
-            transaction_id, faculty_id, reason, since=self._first_day, by_import=True, read_seq=self._read_seq
+            transaction_id,
+            faculty_id,
+            reason,
+            since=self._first_day,
+            by_import=True,
+            is_undo=is_undo,
+            read_seq=self._read_seq,
         )
         answer = self._ask_primary(request, self._principal_for_faculty(faculty_id))
         if isinstance(answer, Res) and answer.code == OVERTAKEN:
             self.move_refusal = answer.reason or answer.status
-            return False
-        if not isinstance(answer, Res) or answer.code != RELEASED:
+            return 0
+        if not isinstance(answer, Res) or answer.code != RELEASED or answer.receipt is None:
             raise OperationError(f"could not release {transaction_id}: {answer}", REFUSED)
-        return True
+        return answer.receipt.seq
 
     @property
     def _read_seq(self) -> int:
@@ -444,6 +479,9 @@ class BulkSubmission:
             raise OperationError(f"{response.reason}", UNREACHABLE)
         _require_accepted_import(response)
         self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
+        if response.transaction_id not in self._requests:  # a part of a replacement that stands for no row
+            self._change_receipts.append(response.receipt)
+            return True
         self.results[response.transaction_id] = response
         self._on_progress(len(self.results))
         request, previewed_result = (
@@ -471,8 +509,13 @@ class BulkSubmission:
         return not self._should_halt
 
 
-def _assign_transaction_ids(corrections: Iterable[CorrectPlacements]) -> deque[CorrectPlacements]:
-    return deque(correction._replace(transaction_id=str(uuid4())) for correction in corrections)
+def _with_transaction_ids(step: CorrectPlacements | Replacement) -> CorrectPlacements | Replacement:
+    def with_id(correction: CorrectPlacements) -> CorrectPlacements:
+        return correction._replace(transaction_id=str(uuid4()))
+
+    if isinstance(step, Replacement):
+        return step._replace(parts=[part._replace(exceptions=[*map(with_id, part.exceptions)]) for part in step.parts])
+    return with_id(step)
 
 
 def _require_accepted_import(answer: RegistrarAnswer) -> None:

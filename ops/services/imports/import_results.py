@@ -26,7 +26,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import Conflict
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow, UnpairedBooking
+from projections.rooms.planning.preview_results import ListPreview, MissingMember, PreviewRow, UnpairedBooking
 from projections.rooms.planning.row_changes import DATES, DETAILS
 
 UNCLEAR: Final = "UNCLEAR"
@@ -113,6 +113,7 @@ class ImportReport:
                 self._build_row_result(index, row, latest_rows[index]) for index, row in enumerate(preview.rows)
             ]
         self.missing_bookings = list(map(self._missing_booking_result, preview.missing if preview else ()))
+        self.missing_members = list(map(self._missing_member_result, preview.missing_members if preview else ()))
         self._bookings_of_unreadable_rows = defaultdict[tuple[int | None, str], list[UnpairedBooking]](list)
         for key, booking in preview.unclear if preview else ():
             self._bookings_of_unreadable_rows[key].append(booking)
@@ -122,7 +123,7 @@ class ImportReport:
     def results_by_kind(self) -> Mapping[RowKind, Sequence[RowResult]]:
         """All results by kind, including the kinds that do not occur."""
         groups: dict[RowKind, list[RowResult]] = {kind: [] for kind in RowKind}
-        for row in (*self.rows, *self.missing_bookings, *self.unreadable_rows):
+        for row in (*self.rows, *self.missing_bookings, *self.missing_members, *self.unreadable_rows):
             groups[row.kind].append(row)
         return groups
 
@@ -145,6 +146,14 @@ class ImportReport:
             row.kind == RowKind.NEW and request.transaction_id in self._parsed_file.room_choices
             for request, row in rows
         )
+
+    @property
+    def would_releasing_matter(self) -> bool:
+        """Whether the plan may depend on releasing missing sections, which also declares the list complete."""
+        rows = self._preview.rows if self._preview else ()
+        lacks_second_room = any(row.is_refused and row.replaced_allocations for row in rows)
+        is_unclear = any(row.conflict == Conflict.AMBIGUOUS for row in rows)
+        return lacks_second_room or is_unclear or bool(self.results_by_kind[RowKind.MISSING])
 
     @property
     def newly_combined_classes(self) -> Sequence[CrossListing]:
@@ -310,6 +319,8 @@ class ImportReport:
             yield translate("imports.notes.caught_up")
         if first.original and first.changes and (others := self._cross_listed_sections(first.original, request)):
             yield translate("imports.notes.shared", names=join_with_and(sorted(others), translate))
+        if self._submission and any(each in self._submission.lost_bookings for each in first.former):
+            yield translate("imports.lost_room", name=section_name(request.program, request.fit))
         if first.alike:
             yield translate("imports.notes.alike", program=request.program, others=", ".join(first.alike))
         if (
@@ -340,6 +351,28 @@ class ImportReport:
             booking.transaction_id,
             () if is_withdrawn else booking.rooms,
             booking.rooms,
+        )
+
+    @cached_property
+    def _remaining_members(self) -> set[tuple[str, str]]:
+        """The missing members that stay, with their classes. A new plan omits those that have been removed."""
+        latest = self._submission.preview if self._submission else self._preview
+        is_applied = self._submission is None or self._submission.is_complete
+        members = latest.missing_members if latest else ()
+        return {(each.name, each.booking.transaction_id) for each in members if not (each.is_removed and is_applied)}
+
+    def _missing_member_result(self, member: MissingMember) -> RowResult:
+        """The result has no transaction id, because releasing that would end the whole class."""
+        assert self._preview is not None
+        result = self._missing_booking_result(member.booking)
+        is_removed = (member.name, member.booking.transaction_id) not in self._remaining_members
+        note = "removed" if is_removed else "stuck" if self._preview.options.releases_missing else "kept"
+        return result._replace(
+            name=member.name,
+            status=CANCELED if is_removed else DENIED if member.booking.is_denied else ACCEPTED,
+            transaction_id=None,
+            rooms=() if is_removed else member.booking.rooms,
+            notes=[self._translate(f"imports.notes.member_{note}", name=result.name)],
         )
 
     def _unreadable_row_result(self, row: SkippedRow) -> RowResult:

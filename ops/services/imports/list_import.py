@@ -72,6 +72,7 @@ class ListImport:
     submission: BulkSubmission | None = None
     mismatches: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     was_outdated: bool = False
+    _releasable_ids: frozenset[str] | None = None
 
     is_in_foreground: ClassVar[bool] = False
     """Whether signals and unanswered rows stop the import. Otherwise it continues after a failover."""
@@ -83,6 +84,7 @@ class ListImport:
         """
         since = default_start_date(whole_term=self.whole_term)
         self.options = self.options._replace(since=since, by_faculty=operator_of(self.actor) is None)
+        self._releasable_ids = None
         self.preview = self._compute_preview(self.options, earlier)
         return self.preview
 
@@ -152,6 +154,9 @@ class ListImport:
                 submission.is_halted = True
                 return
         submission.save_answers()
+        # A new plan releases only what this one showed.
+        shown = (*submission.preview.missing, *(member.booking for member in submission.preview.missing_members))
+        self._releasable_ids = frozenset(booking.transaction_id for booking in shown)
         for attempt in itertools.count(1):
             unresolved_count = len(submission.unresolved_requests)
             causes = self.send_round(submission)
@@ -164,9 +169,6 @@ class ListImport:
             if is_unattended and attempt > REPLANS_MAX:
                 return
             options = options_for_remaining_rows(submission.preview.options, causes)
-            withdrawals = submission.preview.withdrawn_bookings
-            if all(booking.transaction_id in submission.withdrawn_ids for booking in withdrawals):
-                options = options._replace(releases_missing=False)  # only what the first preview showed is released
             if is_unattended and attempt == REPLANS_MAX:
                 options, submission.pauses_on_mismatch = options._replace(move=False), False
             if not self._adopt_new_plan(submission, options):
@@ -193,7 +195,15 @@ class ListImport:
         receipt = None if self.submission is None else self.submission.last_receipt
         history = self.log.query_after(partial(read_import_history, term=self.term), receipt)
         unclear_sections = unreadable_row_sections(self.parsed_file)
-        context = ListContext(history, unclear_sections, self._changeable_faculties(), self.bypasses_faculties)
+        context = ListContext(
+            history,
+            unclear_sections,
+            self._changeable_faculties(),
+            self.bypasses_faculties,
+            keeps_rooms=self.parsed_file.keeps_rooms,
+            follows_steps=True,
+            releasable=self._releasable_ids,
+        )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:
             preview = partial(preview_import, state, self.parsed_file.requests, self.config, self.term, options)

@@ -75,6 +75,14 @@ class MissingSection(msgspec.Struct):
     released: bool
 
 
+class MissingMember(msgspec.Struct):
+    """A section that has left the list, while its cross-listed class goes on."""
+
+    faculty_id: int
+    name: str
+    released: Annotated[bool, Meta(description="Whether the import removes it from its class.")]
+
+
 class ImportResult(msgspec.Struct):
     counts: Annotated[dict[str, int], Meta(description="The number of rows with each status that occurs.")]
     missing: list[MissingSection]
@@ -83,6 +91,7 @@ class ImportResult(msgspec.Struct):
     import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
     warning: Annotated[str | None, Meta(description="Set if the list seems cut short, or for another term.")] = None
     notes: Annotated[list[str], Meta(description="How a file was read, including warnings and skipped rows.")] = []
+    missing_members: list[MissingMember] = []
 
 
 def build_import_result(
@@ -134,10 +143,14 @@ def build_import_result(
         if not booking.is_denied
     ]
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
-    changes[RowKind.MISSING] = len(missing)
+    members = [
+        MissingMember(member.faculty_id, member.name, result.status == CANCELED)
+        for member, result in zip(preview.missing_members, report.missing_members, strict=True)
+    ]
+    changes[RowKind.MISSING] = len(missing) + len(members)
     missing += [_build_missing_section(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
     counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
-    return ImportResult(counts, missing, entries, changes, import_id, warning, notes)
+    return ImportResult(counts, missing, entries, changes, import_id, warning, notes, members)
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:

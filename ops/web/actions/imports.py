@@ -53,6 +53,7 @@ class ImportJob(ListImport):
     - `file_as_read`: the file before `file_choices` were applied
     - `uncombined_file`: the file after only the choice about its rooms was applied
     - `refusal`: why the servers refused the changes of an earlier preview
+    - `lost_names`: the classes that lost their rooms through that refusal
     - `error`: the error that stopped the sending
     - `error_code`: its code, if the primary accepts nothing more of this submission
     - `answer_error`: why the meanings that the user has just chosen were not applied
@@ -67,6 +68,7 @@ class ImportJob(ListImport):
     file_choices: FileChoices = PRESELECTED_CHOICES
     is_sending: bool = False
     refusal: str | None = None
+    lost_names: Sequence[str] = ()
     error: str | None = None
     error_code: str | None = None
     answer_error: str | None = None
@@ -162,6 +164,7 @@ class ImportJob(ListImport):
         finally:
             self.planning_progress = None
         self.refusal = None if self.submission is None else self.submission.move_refusal
+        self.lost_names = () if self.submission is None else sorted({*self.submission.lost_bookings.values()})
         self.options, self.preview, self.submission, self.version = options, preview, None, self.version + 1
 
 

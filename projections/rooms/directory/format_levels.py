@@ -34,7 +34,7 @@ TABLES_LEVEL: Final = 5
 """Allows a list's whole table of columns, the answers for room lists, and one program for each faculty's events."""
 
 SIXTH_LEVEL: Final = 6
-"""Allows the SHA-256 of an imported file."""
+"""Allows the SHA-256 of an imported file, and origins that record whether rooms were kept."""
 
 NEWEST_LEVEL: Final = SIXTH_LEVEL
 

@@ -32,8 +32,13 @@ MEANS_LAB, MEANS_WEEKS, MEANS_TEXT = "lab", "weeks", "text"
 FIELD_BY_MEANING: Final = {MEANS_LAB: "rooms", MEANS_WEEKS: "dates"}
 """The field of a row, as in `ImportedRequest.stated`, that each kind of meaning decides."""
 
+KEPT, NOT_KEPT, KEPT_LATER = "yes", "no", "later"
+"""The values of `Origin.rooms_kept`. KEPT_LATER means that the row named its room before the list's rooms were kept, so
+that only a new room moves the booking.
+"""
 
-@added_fields("name", "room", "room_counts", later=[("accounts",), ("meanings", "sources")])
+
+@added_fields("name", "room", "room_counts", later=[("accounts",), ("meanings", "sources"), ("rooms_kept",)])
 class Origin(NamedTuple):
     """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
 
@@ -48,6 +53,7 @@ class Origin(NamedTuple):
     - `room_counts`: the row's numbers of classrooms and labs, only if the request was made by hand for a denied row
     - `meanings`: the kinds of meaning that the user gave the row's values, and a digest of their weeks and texts
     - `sources`: if it has meanings, the keys of the sections that the row names without them
+    - `rooms_kept`: whether the list's rooms were kept; empty below format level 6
     """
 
     times: Requirements
@@ -65,6 +71,11 @@ class Origin(NamedTuple):
     accounts: str = ""
     meanings: tuple[str, ...] = ()
     sources: tuple[str, ...] = ()
+    rooms_kept: str = ""
+
+    @property
+    def has_kept_rooms(self) -> bool:
+        return bool(self.room) or self.rooms_kept == KEPT
 
     @staticmethod
     def of(requirements: Requirements) -> Origin:
@@ -103,6 +114,7 @@ class Origin(NamedTuple):
             "accounts": self.accounts,
             "meanings": " ".join(self.meanings),
             "sources": " ".join(self.sources),
+            "rooms_kept": self.rooms_kept,
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
         return tuple(sorted(pair for pair in (*texts.items(), *_format_time_fields(self.times), *details) if pair[1]))
@@ -139,6 +151,7 @@ class Origin(NamedTuple):
                 get("accounts", ""),
                 tuple(get("meanings", "").split()),
                 tuple(get("sources", "").split()),
+                get("rooms_kept", ""),
             )
         except (KeyError, ValueError):
             return None

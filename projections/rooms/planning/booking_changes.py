@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from datetime import date
+from itertools import product
 
 from projections.rooms.commands import (
-    ACCEPTED,
     DENIED,
     NOT_ENOUGH_ROOMS,
     NOT_FREE,
@@ -15,145 +15,241 @@ from projections.rooms.commands import (
     CorrectPlacements,
     Result,
 )
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.effects import BookingState, effect_between
-from projections.rooms.domain.periods import ALWAYS
+from projections.rooms.domain.origin import KEPT_LATER
+from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
-from projections.rooms.planning.carried_exceptions import corrections_for_exceptions
-from projections.rooms.planning.dry_run import DryRun
-from projections.rooms.planning.kept_rooms import change_rooms, move_replacement_to_kept_room
-from projections.rooms.planning.list_comparison import Conflict, RowComparison
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow
-from projections.rooms.planning.row_changes import SECTIONS
+from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.planning.kept_rooms import RoomMove, change_rooms, return_to_former_rooms
+from projections.rooms.planning.list_comparison import Conflict, ListComparison
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, Replacement
+from projections.rooms.planning.replacements import OTHER_PART_REFUSED, ReplacementTrial
+from projections.rooms.planning.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
 
 class BookingChanges:
-    """Add the steps for changed rows to a preview. The methods update `rows` in place."""
+    """Add the steps for changed rows to a preview, and update its `rows` in place."""
 
-    def __init__(self, dry_run: DryRun) -> None:
-        self._dry_run = dry_run
-
-    def apply(
-        self, preview: ListPreview, rows: list[PreviewRow], comparisons: Sequence[RowComparison], term: str
-    ) -> ListPreview:
-        """Amend, move and replace the bookings of the changed rows, and set the effects on their meetings."""
-        dry_run, by_faculty = self._dry_run, preview.options.by_faculty
-        before = {
-            allocation: dry_run.booking(allocation.faculty_id, allocation.transaction_id)
+    def __init__(
+        self, dry_run: DryRun, term: str, preview: ListPreview, rows: list[PreviewRow], comparison: ListComparison
+    ) -> None:
+        self._dry_run, self._term, self._preview, self._rows = dry_run, dry_run.term(term), preview, rows
+        self._comparisons = [*comparison.rows, *comparison.remainders]
+        self._trial = ReplacementTrial(dry_run, term, rows, preview.first_day)
+        self._steps: list[CorrectPlacements | Replacement] = []
+        self._before = {
+            each.transaction_id: dry_run.booking(each.faculty_id, each.transaction_id)
             for row in preview.changed_rows
-            for allocation in row.former
+            for each in row.former
         }
-        preview = preview._replace(amendments=self._amend(rows, comparisons, term, by_faculty))
-        preview = preview._replace(replacements=self._replace_allocations(rows, term, preview.first_day))
-        room_changes = self._change_rooms(rows, comparisons, term, by_faculty)
-        for index, _ in preview.replacements:
-            room_changes += move_replacement_to_kept_room(
-                dry_run, dry_run.term(term), rows[index], before[rows[index].replaced_allocations[0]]
-            )
-        preview = preview._replace(room_changes=room_changes)
-        for index, row in enumerate(rows):
-            if row.is_refused or not (row.is_amended or row.replaced_allocations):
-                continue
-            new, effects = dry_run.booking(*row.wish.key), []
-            for old in map(before.__getitem__, row.former):
-                if (old.requirements.times, old.placements) != (new.requirements.times, new.placements):
-                    versions = (
-                        _without_past_meetings(old, preview.first_day),
-                        _without_past_meetings(new, preview.first_day),
-                    )
-                    effects.append(effect_between(*versions if row.replaced_allocations else (old, new)))
-            rows[index] = row._replace(effects=tuple(effects))
-        return preview
+        # What remains to be done, by the index of its row:
+        self._amendments, self._moves = dict(comparison.origin_updates), dict[int, RoomMove]()
+        self._exchanges, self._row_count = list(comparison.exchanges), len(comparison.rows)
+        self._displaced: list[int] = []
+        self._refusals: dict[int, Result] = {}
+        for index, row in enumerate(self._comparisons):
+            if row.amendment is not None:
+                self._amendments[index] = row.amendment
+            if row.booking is not None and row.room_amendment is not None:
+                only_from = row.booking.origin.room if row.booking.is_moved_by_hand else ""
+                self._moves[index] = RoomMove(row.booking.request, row.request.room, row.room_amendment, only_from)
+        self._superseded = comparison.awaiting_rooms
+        for index in comparison.awaiting_rooms:
+            self._before[rows[index].wish.transaction_id] = dry_run.booking(*rows[index].wish.key)
+            self._await_named_room(index)
 
-    def _change_rooms(
-        self, rows: list[PreviewRow], comparisons: Sequence[RowComparison], term: str, by_faculty: bool
-    ) -> tuple[CorrectPlacements, ...]:
-        """Move the bookings whose rows name new rooms, and return the corrections. Mark the rows that cannot move."""
-        groups = defaultdict[int | None, dict[int, RowComparison]](dict)
-        for index, comparison in enumerate(comparisons):
-            if comparison.room_amendment is not None and not rows[index].is_refused:
-                groups[comparison.room_amendment.faculty_id if by_faculty else None][index] = comparison
-        corrections: list[CorrectPlacements] = []
-        for group in groups.values():
-            changes = change_rooms(self._dry_run, self._dry_run.term(term), group)
-            corrections += changes.corrections
-            for index in changes.refused:
-                rows[index] = rows[index]._replace(conflict=Conflict.ROOM_UNAVAILABLE)
-                if group[index].amendment is None and (booking := group[index].booking):  # nothing is left to send
-                    rows[index] = rows[index]._replace(is_amended=False, is_known=True, seq=booking.outcome.seq)
-        return tuple(corrections)
+    def apply(self, follows_steps: bool) -> ListPreview:
+        """Amend, replace and move bookings until no further change finds a room. See `ListContext.follows_steps`."""
+        can_reverse = self._dry_run.state.directory.format_level >= MOMENTS_LEVEL
+        while self._amendments or self._exchanges or self._moves:
+            step_count = len(self._steps)
+            self._amend()
+            while self._replace(moves_at_once=follows_steps):
+                pass
+            self._change_rooms()
+            if not follows_steps:
+                break
+            if len(self._steps) == step_count:
+                may_release_first = can_reverse and self._preview.options.releases_missing
+                if not (may_release_first and self._replace(moves_at_once=True, may_release_first=True)):
+                    break
+        for index in self._displaced:
+            self._return_to_former_rooms(index)
+        self._mark_unfinished_rows()
+        self._add_effects()
+        return _with_steps(self._preview, self._steps)
 
-    def _amend(
-        self, rows: list[PreviewRow], comparisons: Sequence[RowComparison], term: str, by_faculty: bool
-    ) -> Sequence[Sequence[Amendment]]:
-        """Apply the rows' amendments and return them in batches. Mark the rows whose amendments are refused."""
-        groups = defaultdict[int | None, dict[int, RowAmendment]](dict)
-        for index, (_, booking, amendment, *_) in enumerate(comparisons):
-            if booking is not None and amendment is not None:
+    def _by_sender(self, indexes: Iterable[int]) -> Iterable[list[int]]:
+        """Group the rows that one correction may change."""
+        groups = defaultdict[int | None, list[int]](list)
+        for index in indexes:
+            groups[self._rows[index].wish.faculty_id if self._preview.options.by_faculty else None].append(index)
+        return groups.values()
+
+    def _amend(self) -> None:
+        for indexes in self._by_sender(self._amendments):
+            batch = []
+            for index in indexes:
+                amendment, booking = self._amendments[index], self._comparisons[index].booking
+                assert booking is not None
                 requirements = booking.outcome.fit._replace(**amendment.values)
-                group = groups[amendment.faculty_id if by_faculty else None]
-                group[index] = RowAmendment(amendment, booking.request.program, requirements)
-        batches: list[Sequence[Amendment]] = []
-        for group in groups.values():
+                batch.append(RowAmendment(amendment, booking.request.program, requirements))
             result = amend_in_batches(
-                list(group.values()), lambda batch: self._dry_run.correct(term, amendments=tuple(batch))
+                batch, lambda each: self._dry_run.correct(self._term.name, amendments=tuple(each))
             )
-            batches += result.batches
-            for index, (amendment, *_) in group.items():
-                if amendment in result.refused:
-                    rows[index] = _mark_refused(rows[index], result.refused[amendment])
-        return batches
+            self._steps += [NO_CORRECTION._replace(amendments=tuple(each)) for each in result.batches]
+            for index in indexes:
+                if refusal := result.refused.get(self._amendments[index]):
+                    self._refusals[index] = refusal
+                else:
+                    del self._amendments[index]
 
-    def _replace_allocations(
-        self, rows: list[PreviewRow], term: str, first_day: date | None
-    ) -> Sequence[tuple[int, Sequence[SupersededAllocation]]]:
-        """Request rooms for the changes that cannot be amended, and return the steps. Mark the rows that find none.
+    def _replace(self, *, moves_at_once: bool, may_release_first: bool = False) -> bool:
+        """Try the remaining replacements, and return whether any succeeded."""
+        rows, exchanges, self._exchanges = self._rows, self._exchanges, []
+        for exchange in exchanges:
+            # A part that replaces only denied requests has no room to lose. It is planned with the new rows.
+            indexes = [index for index in exchange.indexes if rows[index].replaced_allocations]
+            # An interruption after the release would lose the edits by hand.
+            step = self._trial.run(indexes, may_release_first=may_release_first and not exchange.is_edited)
+            if step is None:
+                self._exchanges.append(exchange)
+                continue
+            if indexes:
+                self._steps.append(step)
+            elif exchange.indexes[0] >= self._row_count:  # no later step sends the remainder of a denied class
+                row = rows[exchange.indexes[0]]
+                result = self._dry_run.reserve(row.wish, None, self._term.name)
+                self._steps.append(Replacement([row._replace(result=result)], ()))
+            for index in indexes:
+                if rows[index].original is None and self._follows_named_room(index):
+                    self._await_named_room(index)
+                if not rows[index].is_amended:
+                    rows[index] = rows[index]._replace(seq=0)  # its result must be fetched after a move
+                    self._displaced.append(index)
+                    if moves_at_once:  # before a later replacement takes the room
+                        self._return_to_former_rooms(index)
+        return len(self._exchanges) < len(exchanges)
 
-        An allocation is released only after all rows that replace it have their rooms. That may free a room for an
-        earlier row, so the remaining rows are tried until none succeeds.
-        """
-        pending_rows = {index: row for index, row in enumerate(rows) if row.replaced_allocations}
-        remaining_uses = Counter(allocation for row in rows for allocation in row.former)
-        steps, refusals, is_progress = list[tuple[int, Sequence[SupersededAllocation]]](), {}, True
-        while is_progress:
-            is_progress = False
-            for index, row in list(pending_rows.items()):
-                answer = row.result if row.is_refused else self._dry_run.decide_request(row.request, None, term).answer
-                if isinstance(answer, Result) and answer.status != ACCEPTED:
-                    refusals[index] = answer
-                    continue
-                self._dry_run.reserve(row.request, None, term)
-                rows[index] = row._replace(exceptions=self._copy_meeting_exceptions(row, term, first_day))
-                remaining_uses.subtract(allocation for allocation in row.replaced_allocations)
-                released = [allocation for allocation in row.replaced_allocations if not remaining_uses[allocation]]
-                steps.append((index, released))
-                for allocation in released:
-                    self._dry_run.release(allocation.transaction_id, allocation.faculty_id)
-                del pending_rows[index]
-                is_progress = True
-        for index, row in pending_rows.items():
-            rows[index] = _mark_refused(row, refusals[index])
-        return steps
-
-    def _copy_meeting_exceptions(
-        self, row: PreviewRow, term: str, first_day: date | None
-    ) -> tuple[CorrectPlacements, ...]:
-        """Apply a replaced booking's exceptions to the row's new one, and return the corrections that succeed."""
-        if len(row.replaced_allocations) > 1:
-            return ()
-        old = self._dry_run.booking(row.replaced_allocations[0].faculty_id, row.replaced_allocations[0].transaction_id)
-        keeps_name = not any(change.field == SECTIONS for change in row.changes)
-        corrections = corrections_for_exceptions(
-            old, self._dry_run.booking(*row.wish.key), first_day, keeps_name=keeps_name
+    def _follows_named_room(self, index: int) -> bool:
+        """Return False if a replaced booking had another room than its row names, for a reason that still holds."""
+        request, comparison = self._rows[index].wish, self._comparisons[index]
+        fields = {change.field for change in comparison.changes}
+        is_placed = any(
+            each.is_moved_by_hand or not each.origin.has_kept_rooms or each.origin.rooms_kept == KEPT_LATER
+            for each in comparison.former
         )
-        return tuple(correction for correction in corrections if self._dry_run.apply(term, correction) is None)
+        return request.keeps_room and not (is_placed and FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES)))
+
+    def _await_named_room(self, index: int) -> None:
+        row = self._rows[index]
+        self._moves[index] = RoomMove(row.request, row.wish.room, Amendment(*row.wish.key))
+
+    def _return_to_former_rooms(self, index: int) -> None:
+        row = self._rows[index]
+        rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS)}
+        if not (row.wish.room in rooms and self._follows_named_room(index)):
+            former = [self._before[each.transaction_id] for each in row.replaced_allocations]
+            self._steps += return_to_former_rooms(self._dry_run, self._term, row, former)
+
+    def _change_rooms(self) -> None:
+        # A row's new room may be free only at its new times.
+        for indexes in self._by_sender(index for index in self._moves if index not in self._amendments):
+            changes = change_rooms(self._dry_run, self._term, {index: self._moves[index] for index in indexes})
+            self._steps += changes.corrections
+            for index in changes.moved:
+                row, move, booking = self._rows[index], self._moves.pop(index), self._comparisons[index].booking
+                if booking is not None and not row.is_amended:  # only now does the row count as changed
+                    former = self._superseded[index]
+                    self._rows[index] = row._replace(
+                        former=(former, *row.former),
+                        changes=[FieldChange(ROOM, former.rooms, (move.room,))],
+                        is_amended=True,
+                        is_known=False,
+                        has_other_features=False,
+                        seq=0,
+                    )
+
+    def _mark_unfinished_rows(self) -> None:
+        rows = self._rows
+        for index in self._amendments:
+            if rows[index].is_amended:
+                rows[index] = _mark_refused(rows[index], self._refusals[index])
+        for index in (index for exchange in self._exchanges for index in exchange.indexes):
+            row = rows[index]
+            if row.original is None:
+                refusal = self._trial.refusals.get(index) or Result("", DENIED, NOT_ENOUGH_ROOMS, OTHER_PART_REFUSED)
+                rows[index] = _mark_refused(row, refusal)
+            else:  # an interrupted import has booked it already
+                rows[index] = row._replace(former=[each for each in row.former if each not in row.replaced_allocations])
+        for index in self._moves:
+            comparison = self._comparisons[index]
+            if comparison.booking and comparison.room_amendment and not rows[index].is_refused:
+                rows[index] = rows[index]._replace(conflict=Conflict.ROOM_UNAVAILABLE)
+                if comparison.amendment is None:  # nothing is left to send
+                    rows[index] = rows[index]._replace(
+                        is_amended=False, is_known=True, seq=comparison.booking.outcome.seq
+                    )
+
+    def _add_effects(self) -> None:
+        """Set what happens to each changed row's meetings, except those that only pass between its section's parts."""
+        rows, first_day = self._rows, self._preview.first_day
+        indexes = [
+            index
+            for index, row in enumerate(rows)
+            if row.former and not row.is_refused and (row.is_amended or row.replaced_allocations)
+        ]
+        after = {index: self._dry_run.booking(*rows[index].wish.key) for index in indexes} if self._steps else {}
+        parts = defaultdict[tuple[str, str], list[BookingState]](list)
+        for index, new in after.items():
+            for allocation, name in product(rows[index].former, rows[index].wish.names):
+                parts[allocation.transaction_id, name].append(new)
+        for index, new in after.items():
+            row, effects = rows[index], []
+            former = [self._before[allocation.transaction_id] for allocation in row.former]
+            for old in former:
+                if (old.requirements.times, old.placements) == (new.requirements.times, new.placements):
+                    continue
+                if not row.replaced_allocations:
+                    effects.append(effect_between(old, new))
+                    continue
+                successors = (part for name in row.wish.names for part in parts[old.transaction_id, name])
+                passed_on = union(part.meetings for part in successors) - new.meetings
+                taken_over = union(each.meetings for each in former) - old.meetings
+                effects.append(
+                    effect_between(
+                        _without_past_meetings(old, first_day, passed_on),
+                        _without_past_meetings(new, first_day, taken_over),
+                    )
+                )
+            rows[index] = row._replace(effects=tuple(effects))
 
 
-def _without_past_meetings(booking: BookingState, first_day: date | None) -> BookingState:
-    """Leave out the past meetings, which a replaced booking keeps."""
+def _with_steps(preview: ListPreview, steps: Sequence[CorrectPlacements | Replacement]) -> ListPreview:
+    """Return the preview with these steps, also sorted by kind for senders that do not follow `steps`."""
+    amendments, room_changes = [], []
+    replacements: list[tuple[int, Sequence[SupersededAllocation]]] = []
+    indexes = {row.wish.key: index for index, row in enumerate(preview.rows if steps else ())}
+    for step in steps:
+        if isinstance(step, Replacement):
+            *others, last = (indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes)
+            replacements += [*((index, []) for index in others), (last, step.former)]
+        elif step.changes or step.exact:
+            room_changes.append(step)
+        else:
+            amendments.append(list(step.amendments))
+    return preview._replace(
+        steps=steps, amendments=amendments, replacements=replacements, room_changes=tuple(room_changes)
+    )
+
+
+def _without_past_meetings(booking: BookingState, first_day: date | None, others: Times) -> BookingState:
+    """Leave out the past meetings, which a replaced booking keeps, and `others`."""
     if first_day is None or booking.calendar is None:
-        return booking
-    return booking._replace(released=ALWAYS - booking.calendar.days(first_day))
+        return booking._replace(released=others)
+    return booking._replace(released=others | (ALWAYS - booking.calendar.days(first_day)))
 
 
 def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:

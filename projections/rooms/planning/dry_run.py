@@ -28,9 +28,11 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import faculty_actor
+from projections.rooms.event_encoding import event_of
+from projections.rooms.events import Reinstated, faculty_actor
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import booking_from_state
+from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
@@ -156,8 +158,20 @@ class DryRun:
         return booking_from_state(self.state, (faculty_id, request_id_of(transaction_id)))
 
     def release(self, transaction_id: str, faculty_id: int) -> None:
-        release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since)
+        release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since, by_import=True)
         self.execute(release)
+
+    def reverse_release(self, transaction_id: str, faculty_id: int) -> None:
+        """Take back a `release` that will not be sent, so that no rule or quota applies. Its rooms must be free."""
+        request_id = request_id_of(transaction_id)
+        if (outcome := self.state.find_outcome(faculty_id, request_id)) and outcome.released_seq:
+            event = event_of(Reinstated(faculty_id, "preview"), faculty_actor(faculty_id), request_id)
+            self._apply_decision(Accepted((event,), None))
+
+    def with_unused_id(self, request: ImportedRequest) -> ImportedRequest:
+        while self.outcome(request) is not None:
+            request = request._replace(transaction_id=derive_next_id(request.transaction_id))
+        return request
 
     def execute(self, command: Command) -> object:
         """Decide and apply any command, and return its answer."""

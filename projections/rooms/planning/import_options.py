@@ -46,7 +46,7 @@ class ImportOptions(NamedTuple):
     over_capacity: frozenset[int] = frozenset()
 
 
-@added_fields("is_operator")
+@added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable")])
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
 
@@ -54,9 +54,16 @@ class ListContext(NamedTuple):
         missing.
     faculty_ids: The faculties whose bookings the sender may change; None for all.
     is_operator: False if the requests go through faculty processes, so that a term's rules apply to them.
+    keeps_rooms: Whether the list's rooms are kept, even if no row names one.
+    follows_steps: Whether the sender follows `ListPreview.steps`, so that they may come in any order.
+    releasable: When an import is planned again, the transaction ids of the bookings that its first preview showed as
+        missing, or as having a missing member. No other is released.
     """
 
     history: ImportHistory = ImportHistory()
     unclear: Collection[tuple[int | None, str]] = frozenset()
     faculty_ids: Collection[int] | None = None
     is_operator: bool = True
+    keeps_rooms: bool = False
+    follows_steps: bool = False
+    releasable: Collection[str] | None = None

@@ -9,24 +9,36 @@ from projections.rooms.commands import Amendment, Change, CorrectPlacements, Res
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.periods import ALWAYS
+from projections.rooms.domain.periods import union
+from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.list_comparison import RowComparison
 from projections.rooms.planning.preview_results import PreviewRow
-from projections.rooms.planning.row_changes import FACULTY, ROOM, ROOMS, TIMES
+from projections.rooms.planning.row_changes import ROOMS
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.term import Term
 
 
+class RoomMove(NamedTuple):
+    """The room that a booking is to get. `amendment` records it in the origin, or has only the booking's key.
+
+    If the booking has `only_from`, it keeps its other rooms, to which some meetings were moved by hand.
+    """
+
+    request: ImportedRequest
+    room: str
+    amendment: Amendment
+    only_from: str = ""
+
+
 class RoomChanges(NamedTuple):
-    """The corrections that move bookings, and the indexes of the rows that cannot have their new rooms."""
+    """The corrections that move bookings, and the indexes of the rows that they concern."""
 
     corrections: Sequence[CorrectPlacements]
-    refused: Sequence[int]
+    moved: Sequence[int]
 
 
 def is_suitable(room: str, request: ImportedRequest, term: Term, *, must_be_free: bool = False) -> bool:
@@ -37,63 +49,69 @@ def is_suitable(room: str, request: ImportedRequest, term: Term, *, must_be_free
     return planned_room(catalog, rooms, request.classrooms, request.labs, requirements, room) is not None
 
 
-def change_rooms(dry_run: DryRun, term: Term, comparisons: Mapping[int, RowComparison]) -> RoomChanges:
-    """Move the bookings whose rows name new rooms. They move together, so that sections can swap their rooms.
+def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, RoomMove]) -> RoomChanges:
+    """Move bookings to the rooms that their rows name. They move together, so that sections can swap their rooms.
 
     The same correction records the room in the origin, so a move that fails is tried again by the next import.
     """
-    rows, changes, refused = dict[int, RowAmendment](), dict[Amendment, list[Change]](), []
-    for index, comparison in comparisons.items():
-        booking, amendment, room = comparison.booking, comparison.room_amendment, comparison.request.room
-        assert booking is not None and amendment is not None
-        outcome = dry_run.outcome(booking.request)
-        assert outcome is not None
-        if not is_suitable(room, booking.request._replace(fit=outcome.fit), term):
-            refused.append(index)
-            continue
-        rooms = booking.with_outcome(outcome).rooms(term, dry_run.since)
-        if booking.is_moved_by_hand and booking.origin.room in rooms:
-            rooms = (booking.origin.room,)  # meetings that were moved to other rooms stay there
-        changes[amendment] = [Change(*booking.request.key, old, room) for old in rooms if old != room]
-        rows[index] = RowAmendment(amendment, booking.request.program, outcome.fit)
+    rows, changes = dict[int, RowAmendment](), dict[Amendment, list[Change]]()
+    for index, (request, room, amendment, only_from) in moves.items():
+        booking = dry_run.booking(*request.key)
+        remaining = booking.meetings & date_scope(term.calendar, dry_run.since).times
+        rooms = [each.id for each in booking.rooms_during(remaining)]
+        rooms = [only_from] if only_from in rooms else rooms
+        changes[amendment] = [Change(*request.key, old, room) for old in rooms if old != room]
+        if (changes[amendment] or amendment.origin) and is_suitable(
+            room, request._replace(fit=booking.requirements), term
+        ):
+            rows[index] = RowAmendment(amendment, request.program, booking.requirements)
 
     # One blocked move would make the servers refuse all. Its section stays, which may block further ones.
     while blocked := _find_blocked_rows(dry_run, term, {index: changes[row.amendment] for index, row in rows.items()}):
-        refused += blocked
         rows = {index: row for index, row in rows.items() if index not in blocked}
 
     def build_correction(batch: Sequence[Amendment]) -> CorrectPlacements:
-        moves = tuple(change for amendment in batch for change in changes[amendment])
-        return NO_CORRECTION._replace(changes=moves, amendments=tuple(batch), exact=True)
+        own_changes = tuple(change for amendment in batch for change in changes[amendment])
+        amendments = tuple(amendment for amendment in batch if amendment.origin)
+        return NO_CORRECTION._replace(changes=own_changes, amendments=amendments, exact=bool(amendments))
 
     def apply(batch: Sequence[Amendment]) -> Result | None:
         return dry_run.apply(term.name, build_correction(batch))
 
     result = amend_in_batches(list(rows.values()), apply)
-    refused += [index for index, row in rows.items() if row.amendment in result.refused]
-    return RoomChanges([build_correction(batch) for batch in result.batches], refused)
+    moved = [index for index, row in rows.items() if row.amendment not in result.refused]
+    return RoomChanges([build_correction(batch) for batch in result.batches], moved)
 
 
-def move_replacement_to_kept_room(
-    dry_run: DryRun, term: Term, row: PreviewRow, old: BookingState
-) -> tuple[CorrectPlacements, ...]:
-    """Move a new booking to the room that it should keep, which the booking that it replaced may have occupied.
-
-    If only its faculty requires the new booking, each meeting returns to its former room. Return the corrections.
-    """
-    request, fields = row.wish, {change.field for change in row.changes}
-    if sum(request.room_counts) != 1 or not fields:
-        return ()
-    targets = {request.room: ALWAYS} if request.keeps_room else {}
-    if FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES)):
-        targets = {room.id: times for room, times in old.rooms_during(ALWAYS).items()}
-    new, corrections = dry_run.booking(*request.key), []
-    for target, times in targets.items():
-        for room, common_times in new.rooms_during(times).items():
-            if room.id != target and is_suitable(target, request._replace(fit=new.requirements), term):
-                change = Change(*request.key, room.id, target)
-                corrections.append(NO_CORRECTION._replace(changes=(change,), at=common_times.periods()))
-    return tuple(correction for correction in corrections if dry_run.apply(term.name, correction) is None)
+def return_to_former_rooms(
+    dry_run: DryRun, term: Term, row: PreviewRow, former: Sequence[BookingState]
+) -> list[CorrectPlacements]:
+    """Move a new booking to the rooms that its meetings had in the bookings it replaced. Return the corrections."""
+    request, new = row.wish, dry_run.booking(*row.wish.key)
+    corrections, unsettled = [], new.meetings
+    if sum(request.room_counts) != 1 or not new.requirements.hours or any(each.field == ROOMS for each in row.changes):
+        return []
+    for old in former:
+        rooms = old.rooms_during(unsettled)
+        for target, times in rooms.items():
+            if not is_suitable(target.id, request._replace(fit=new.requirements), term):
+                continue
+            # New meetings follow the others, so that a class keeps one room.
+            times = unsettled - union(each.meetings for each in former) | times if len(rooms) == 1 else times
+            for room, common_times in new.rooms_during(times & unsettled).items():
+                change = Change(*request.key, room.id, target.id)
+                at = (
+                    None
+                    if common_times == new.meetings
+                    else whole_meetings(new.requirements.times, common_times).periods()
+                )
+                correction = NO_CORRECTION._replace(changes=(change,), at=at)
+                if room != target:
+                    if dry_run.apply(term.name, correction) is not None:
+                        continue
+                    corrections.append(correction)
+                unsettled -= common_times
+    return corrections
 
 
 def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:
@@ -112,7 +130,9 @@ def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequen
                 moves.append((index, new_room, times & remaining_times, requirements.times))
             else:
                 free_rooms.take_during(catalog.bits[room], times, requirements.times)
-    blocked = set()
+    # A row that cannot move anyway must not win a room against another.
+    if blocked := {index for index, rooms, times, hours in moves if rooms & ~free_rooms.free_during(times, hours)}:
+        return blocked
     for index, rooms, times, hours in moves:
         if rooms & ~free_rooms.free_during(times, hours):
             blocked.add(index)

@@ -3,26 +3,36 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
 from datetime import date
 from enum import StrEnum
-from functools import cached_property
+from itertools import chain
 from typing import Final, NamedTuple
 
 from projections.rooms.commands import Amendment
-from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.date_scope import date_scope, is_term_over
-from projections.rooms.domain.instructors import combined_times, with_instructors
-from projections.rooms.domain.name_matching import name_key
-from projections.rooms.domain.origin import MEANS_WEEKS, Origin, short_digest, stated_times
+from projections.rooms.domain.origin import KEPT, KEPT_LATER, MEANS_WEEKS, NOT_KEPT, Origin, short_digest, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields
-from projections.rooms.planning.changed_meanings import find_reinterpreted_groups, have_same_hours, source_key
+from projections.rooms.planning.cross_listed_rows import merge_cross_listed_rows, row_of_booking, without_members
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.inherited_values import with_kept_values, with_origin
+from projections.rooms.planning.list_coverage import ListCoverage
+from projections.rooms.planning.regrouping import (
+    Exchange,
+    Section,
+    connected_groups,
+    has_exceptions,
+    is_part_of,
+    sections_of,
+    would_lose_exceptions,
+)
 from projections.rooms.planning.returning_rows import ReleasedSections
 from projections.rooms.planning.row_changes import (
     ACCOUNTS,
@@ -43,8 +53,15 @@ from projections.rooms.planning.row_dates import is_over, is_short_event
 from projections.rooms.planning.row_identity import RowIds
 from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
 from projections.rooms.planning.section_spelling import with_known_spellings
-from projections.rooms.planning.term_bookings import Outcomes, TermBooking, released_bookings, term_bookings, used_keys
-from projections.rooms.planning.unstated_fields import is_in_exam_list, kept_values, with_kept_meanings
+from projections.rooms.planning.term_bookings import (
+    Outcomes,
+    SupersededAllocation,
+    TermBooking,
+    released_bookings,
+    term_bookings,
+)
+from projections.rooms.planning.unstated_fields import is_in_exam_list
+from projections.rooms.planning.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -133,6 +150,11 @@ class ListComparison:
     - `missing`: the requests that this list made and that no row stands for any more
     - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
     - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
+    - `missing_members`: by cross-listed class, the sections that have left the list while others stay
+    - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
+    - `exchanges`: the groups of rows that replace bookings together
+    - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
+    - `origin_updates`: by index, the amendments that only record that an unchanged row's rooms are now kept
     """
 
     def __init__(
@@ -158,10 +180,18 @@ class ListComparison:
         withdrawn = {each for each in known if not each.is_active and each.outcome.seq in context.history.withdrawn}
         bookings = [booking for booking in known if booking not in withdrawn]
         requests = with_known_spellings(requests, bookings, term.name)
-        rows = list(self._build_list_rows(requests))
+        rows = list(self._build_list_rows(requests, state.directory.format_level >= SIXTH_LEVEL))
+        self._has_no_timed_rows = bool(requests) and not rows
+        self._coverage = coverage = ListCoverage(requests, rows, context)
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
         self._pairing = RowPairing(
-            rows, timed_bookings, options.list_name, merger.is_unchanged, merger.booking_matches_row, merger.may_change
+            rows,
+            timed_bookings,
+            options.list_name,
+            merger.is_unchanged,
+            merger.booking_matches_row,
+            merger.may_change,
+            lambda section: options.releases_missing and coverage.covers_section(section),
         )
         self._pairing.run()
         if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
@@ -171,31 +201,62 @@ class ListComparison:
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
         self._index_bookings_outside_list(unpaired)
-        self._unpaired_bookings = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
-        compared = {
-            row.index: self._check_permission(row, self._without_past_changes(row, self._compare(row))) for row in rows
-        }
+        replaceable = chain(unpaired, *(row.former for row in rows))
+        self._replaceable = {booking.outcome.seq: booking for booking in replaceable if booking.is_active}
+        self.missing_members = dict(self._find_missing_members(unpaired))
+        remainders = self._remove_missing_members(rows, bookings, len(requests))
+        rows += remainders
+        compared = {row.index: self._if_allowed(row, self._with_left_over(row, self._compare(row))) for row in rows}
         if term.calendar is not None and options.since >= str(term.calendar.first):
             released = released_bookings(state, term, outcomes, requests, context.history)
             sections = ReleasedSections(released, term, context.history, RowIds(rows, released))
             for row in rows:
                 compared[row.index] = self._without_repeated_past(row, compared[row.index], sections)
-        self.rows = [
-            compared.get(index) or self._compare_untimed_row(request) for index, request in enumerate(requests)
-        ]
-        untimed = (request for request in requests if not (request.fit or ANY).hours)
-        self._has_no_timed_rows = bool(requests) and not rows
-        self._untimed_keys = {key for request in untimed for key in used_keys(state, *request.key)}
+        for index, request in enumerate(requests):
+            if index not in compared:
+                compared[index] = RowComparison(untimed_request(request, options.list_name))
         if self._has_no_timed_rows and options.replaces is not False:
-            self._replace_reinterpreted_untimed_rows(state, unpaired)
+            own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
+            for row, booking in pair_reinterpreted_rows([each.request for each in compared.values()], own, state):
+                compared[row.index] = self._replace_untimed_row(row, booking)
+                rows.append(row)
+        self.exchanges: list[Exchange] = []
+        self._group_replacements(rows, compared)
+        self.rows = [compared[index] for index in range(len(requests))]
+        self.remainders = [compared[row.index] for row in remainders]
+        self.awaiting_rooms: dict[int, SupersededAllocation] = {}
+        self.origin_updates: dict[int, Amendment] = {}
+        # A sender who has only programs' keys can still send an unchanged list.
+        for row in rows if context.is_operator and not self._is_term_over else ():
+            if row.origin.rooms_kept == KEPT and row.index < len(requests):
+                self._follow_named_rooms(row, compared[row.index])
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
-        self._faculty_ids_by_unclear_section = defaultdict[str, list[int | None]](list)
-        for faculty_id, name in context.unclear:
-            self._faculty_ids_by_unclear_section[name].append(faculty_id)
         if unpaired:
-            self._classify_unpaired_bookings(unpaired, requests, rows)
+            self._classify_unpaired_bookings(unpaired, requests, state)
+
+    def _remove_missing_members(
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], first_index: int
+    ) -> list[ListRow]:
+        """Let a class without its missing members replace each booking. Return the rows of those that had none."""
+        if not (self.missing_members and self._options.releases_missing) or self._options.replaces is False:
+            return []
+        for row in rows:
+            if row.booking in self.missing_members and row.classmates and row is row.classmates[0]:
+                row.former = [row.booking]
+        successors = {seq: booking for booking in bookings if booking.is_active for seq in booking.origin.replaces}
+        remainders: list[ListRow] = []
+        for booking, members in self.missing_members.items():
+            if booking in self._pairing.paired or not (self._context.follows_steps and self._may_amend(booking)):
+                continue
+            index = first_index + len(remainders)
+            row = replace(without_members(row_of_booking(booking, index), members, ()), former=[booking])
+            if (successor := successors.get(booking.outcome.seq)) and successor.names == row.names:
+                row = replace(row_of_booking(successor, index), booking=successor)  # the import was interrupted
+            if self._context.faculty_ids is None or row.request.faculty_id in self._context.faculty_ids:
+                remainders.append(row)
+        return remainders
 
     def _index_bookings_outside_list(self, unpaired: Sequence[TermBooking]) -> None:
         """Index by faculty and name the active bookings that were made by hand or by other lists."""
@@ -205,10 +266,11 @@ class ListComparison:
                 for name in {*booking.names, booking.displayed_name}:
                     by_name[booking.request.faculty_id, name].append(booking)
 
-    def _build_list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
+    def _build_list_rows(self, requests: Sequence[ImportedRequest], records_kept_rooms: bool) -> Iterator[ListRow]:
         has_classes = any(request.fit and request.fit.hours and not is_short_event(request.fit) for request in requests)
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
+                rooms_kept = KEPT if request.keeps_room or self._context.keeps_rooms else NOT_KEPT
                 # The requests of an earlier preview have their rows' values in their origin.
                 origin = Origin.from_stored(requirements.origin) or Origin.of(requirements)._replace(
                     members=request.members,
@@ -218,55 +280,99 @@ class ListComparison:
                     room=request.room if request.keeps_room else "",
                     meanings=request.meanings,
                     sources=request.sources,
+                    rooms_kept=rooms_kept if records_kept_rooms else "",
                 )
                 yield ListRow(index, request, request.names, origin)
 
-    def _compare_untimed_row(self, request: ImportedRequest) -> RowComparison:
-        """Pass on a row without meeting times, which only its id identifies.
+    def _replace_untimed_row(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
+        comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)
+        if not changes and not comparison.request.meanings and row.names == booking.names:
+            comparison = RowComparison(row.request, booking)  # the list only lacks the meaning's column
+        self._pairing.paired.add(booking)
+        return self._if_allowed(row, comparison)
 
-        A plain row of an unnamed list gets no origin, so that its event keeps the form that older releases read.
-        """
-        if request.fit is not None or self._options.list_name or request.meanings:
-            requirements = request.fit or ANY
-            origin = Origin.of(requirements)._replace(
-                list_name=self._options.list_name, meanings=request.meanings, sources=request.sources
-            )
-            request = _with_origin(request, requirements, origin)
-        return RowComparison(request)
+    def _if_allowed(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        return self._check_permission(row, self._without_past_changes(row, comparison))
 
-    def _replace_reinterpreted_untimed_rows(self, state: WriteModel, unpaired: Sequence[TermBooking]) -> None:
-        """Let a row without meeting times replace its booking if a meaning or a role has given the row another id."""
-        own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
-        bookings = [booking for booking in own if booking.request.key not in self._untimed_keys]
-        active_keys, rows = {booking.request.key for booking in own}, []
-        for index, comparison in enumerate(self.rows if bookings else ()):
-            request = comparison.request
-            if active_keys.isdisjoint(used_keys(state, *request.key)):
-                origin = Origin.from_stored((request.fit or ANY).origin) or Origin(ANY)
-                rows.append(ListRow(index, request, request.names, origin))
-        by_key, groups, other_rows = {booking.request.key: booking for booking in bookings}, [], []
-        for row in rows:
-            keys = [key for former in row.request.former_keys for key in used_keys(state, *former) if key in by_key]
-            if keys:
-                groups.append(([row], [by_key.pop(keys[0])]))
-            else:
-                other_rows.append(row)
-        groups += find_reinterpreted_groups(other_rows, [*by_key.values()], have_same_hours)
-        for group_rows, group_bookings in groups:
-            for row, booking in zip(group_rows, group_bookings, strict=False):
-                changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
-                comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)
-                if not changes and not comparison.request.meanings and row.names == booking.names:
-                    comparison = RowComparison(row.request, booking)  # the list only lacks the meaning's column
-                self.rows[row.index] = self._check_permission(row, self._without_past_changes(row, comparison))
-                self._pairing.paired.add(booking)
+    def _with_left_over(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        """Add the bookings that an interrupted import did not release after it had requested the row's rooms."""
+        if row.booking is None or comparison.conflict or self._options.replaces is False:
+            return comparison
+        left_over = [self._replaceable[seq] for seq in row.booking.origin.replaces if seq in self._replaceable]
+        if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
+            return comparison
+        self._pairing.paired.update(left_over)
+        if row.booking.is_interrupted:
+            comparison = comparison._replace(request=self._new_request(row, [row.booking, *left_over]))
+        return comparison._replace(former=[*comparison.former, *left_over])
+
+    def _group_replacements(self, rows: Sequence[ListRow], compared: dict[int, RowComparison]) -> None:
+        """Fill `exchanges`. If one row of a group has a conflict, the others get it too."""
+        replaced = {}
+        for row in rows if self._options.replaces is not False else ():
+            comparison = compared[row.index]
+            if (row.former or comparison.former) and (
+                bookings := {*row.former, *comparison.former} - {comparison.booking}
+            ):
+                replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)
+        for group in connected_groups(replaced):
+            bookings_in_force = list({each: None for row in group for each in replaced[row] if each.is_active})
+            is_edited = any(map(self._is_edited, bookings_in_force))
+            # A part that is over needs no request, and must not stop the others.
+            past = [row for row in group if compared[row.index].conflict == Conflict.TERM_OVER]
+            going_on = {booking for row in group if row not in past for booking in replaced[row]}
+            for row in past if going_on.issuperset(bookings_in_force) else ():
+                compared[row.index] = RowComparison(row.request, replaced[row][0])
+            conflict = next(filter(None, (compared[row.index].conflict for row in group)), None)
+            is_protected = any(row.former for row in group) and not any(map(self._list_overrides_booking, group))
+            if is_protected and (is_edited or would_lose_exceptions(group, bookings_in_force)):
+                conflict = conflict or Conflict.CORRECTED
+            if conflict is None:
+                is_edited = is_edited or any(map(has_exceptions, bookings_in_force))
+                self.exchanges.append(Exchange(sorted(row.index for row in group), is_edited))
+                continue
+            for row in group:
+                comparison = compared[row.index]
+                if comparison.booking is not None:
+                    compared[row.index] = comparison._replace(former=[*{comparison.booking} & {*comparison.former}])
+                elif comparison.conflict is None:
+                    compared[row.index] = self._report_conflict(row, conflict, replaced[row], comparison.changes)
+
+    def _is_edited(self, booking: TermBooking) -> bool:
+        rooms = booking.rooms(self._term, self._options.since)
+        has_room_for_some_dates = booking.is_moved_by_hand and len(rooms) > sum(booking.room_counts)
+        return has_room_for_some_dates or bool(self._merger.corrected_fields(booking))
+
+    def _follow_named_rooms(self, row: ListRow, comparison: RowComparison) -> None:
+        """Add a row that keeps rooms to `awaiting_rooms` or `origin_updates`, if it belongs there."""
+        booking, room = comparison.booking, row.origin.room
+        if booking is None or comparison.room_amendment or comparison.same_as is not None:
+            return
+        if not (booking.is_active and self._pairing.is_from_this_list(booking) and self._may_amend(booking)):
+            return
+        old = booking.origin
+        if old.has_kept_rooms:
+            is_entitled = room and room == old.room and old.rooms_kept != KEPT_LATER and not booking.is_moved_by_hand
+            # An amendment may take a booking out of its room.
+            if is_entitled and (comparison.amendment or booking.rooms(self._term, self._options.since) != (room,)):
+                self.awaiting_rooms[row.index] = booking.as_superseded(self._term, self._options.since)
+        elif booking.has_origin and (room or old.rooms_kept) and not comparison.amendment:
+            # An older origin without a room may have kept rooms, so it waits for its row's next change.
+            new = self._merger.merged_origin(row, booking, ())
+            origin = old._replace(room=new.room, rooms_kept=new.rooms_kept)
+            self.origin_updates[row.index] = Amendment(*booking.request.key, origin=origin.to_stored())
+
+    def _may_amend(self, booking: TermBooking) -> bool:
+        allowed = self._context.faculty_ids
+        return self._options.replaces is not False and (allowed is None or booking.request.faculty_id in allowed)
 
     def _compare(self, row: ListRow) -> RowComparison:
         if self._options.replaces is False and (earlier_booking := _booking_from_older_release(row)):
             return RowComparison(row.request, earlier_booking)
         if row.candidates:
             return self._report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
-        if row.former:
+        if row.former and not row.classmates:
             return self._compare_regrouped_row(row)
         if (booking := row.booking) is None:
             return (
@@ -295,7 +401,7 @@ class ListComparison:
 
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
         earlier = replaced or self._withdrawn_by_row.get(row.index, ())
-        row = _with_kept_values(row, earlier) if earlier else row
+        row = with_kept_values(row, earlier) if earlier else row
         replaces = tuple(booking.outcome.seq for booking in replaced)
         requirements, origin = row.request.fit or ANY, row.origin._replace(replaces=replaces)
         # A list without accounts removes none, but an ended booking's accounts do not pass to another instructor.
@@ -303,7 +409,7 @@ class ListComparison:
         if sources and not row.request.has_stated_field(ACCOUNTS):
             requirements = self._merger.instructors.inherit(requirements, sources)
             origin = origin.with_accounts(requirements.accounts)
-        return _with_origin(row.request, requirements, origin)
+        return with_origin(row.request, requirements, origin)
 
     def _report_conflict(
         self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
@@ -394,9 +500,7 @@ class ListComparison:
 
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
-        allowed = self._context.faculty_ids
-        may_amend = self._options.replaces is not False and (allowed is None or booking.request.faculty_id in allowed)
-        return may_amend and booking.origin.is_beside_classes and is_in_exam_list(row)
+        return self._may_amend(booking) and booking.origin.is_beside_classes and is_in_exam_list(row)
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""
@@ -413,13 +517,8 @@ class ListComparison:
         merger, corrections = self._merger, []
         if corrected := merger.corrected_fields(booking):
             corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
-        # An interrupted import may have requested the new rooms without releasing the old ones.
-        left_over = [self._unpaired_bookings[seq] for seq in booking.origin.replaces if seq in self._unpaired_bookings]
-        if self._options.replaces is False:
-            left_over = []
-        self._pairing.paired.update(left_over)
         postponed = merger.postponed_fields(row, booking)
-        return RowComparison(row.request, booking, former=left_over, corrections=corrections, postponed=postponed)
+        return RowComparison(row.request, booking, corrections=corrections, postponed=postponed)
 
     def _change_booking(
         self,
@@ -451,7 +550,7 @@ class ListComparison:
         if ROOMS not in applied:
             request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
         requirements = merger.merged_requirements(row, booking, applied)
-        request = _with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
+        request = with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
         return RowComparison(request, former=[booking], changes=changes)
 
     def _change_booking_and_room(
@@ -496,6 +595,8 @@ class ListComparison:
             first_day = date_scope(self._term.calendar, self._options.since).first
             changes = list(self._merger.describe(row, booking, [ACCOUNTS]))
             return RowComparison(self._new_request(row, [booking]), changes=changes, first_day=first_day)
+        if booking.is_interrupted:
+            return RowComparison(self._new_request(row, [booking]), changes=changes)
         if not fields or (is_dismissed and not has_new_times):
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
@@ -513,33 +614,44 @@ class ListComparison:
         return comparison._replace(request=self._new_request(row, [booking]))
 
     def _compare_regrouped_row(self, row: ListRow) -> RowComparison:
-        """Compare a row with bookings that have other sections or names, and must be replaced."""
-        changes = [FieldChange(SECTIONS, tuple(name for booking in row.former for name in booking.names), row.names)]
+        """Compare a row with the bookings and denied requests whose meetings it takes over."""
+        active = [booking for booking in row.former if booking.is_active]
+        released = [booking for booking in row.former if booking.is_released]
+        changes = self._merger.describe_regrouping(row)
         if self._options.replaces is False:
-            return self._report_conflict(row, Conflict.MISREAD, row.former, changes)
+            return self._report_conflict(row, Conflict.MISREAD, active, changes)
+        if len(released) == len(row.former) and is_part_of(row, released):
+            return RowComparison(row.request, released[0])  # regrouping does not revive a class that was cancelled
         if not self._list_overrides_booking(row):
-            if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in row.former):
-                return self._report_conflict(row, Conflict.MISREAD, row.former, changes)
-            for booking in row.former:
-                current = booking.outcome.fit
-                has_exceptions = current.cancelled or current.dates != stated_times(current).dates
-                # Sections that are combined into one class cannot each keep their own exceptions.
-                if self._merger.corrected_fields(booking) or (has_exceptions and len(row.former) > 1):
-                    return self._report_conflict(row, Conflict.CORRECTED, row.former, changes)
-        return RowComparison(self._new_request(row, row.former), former=row.former, changes=changes)
+            if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in active):
+                return self._report_conflict(row, Conflict.MISREAD, active, changes)
+            if released:
+                return self._report_conflict(row, Conflict.RELEASED, [*active, *released], changes)
+        first_day = date_scope(self._term.calendar, self._options.since).first
+        return RowComparison(self._new_request(row, row.former), former=active, changes=changes, first_day=first_day)
 
     def _compare_cross_listed(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare the rows of some sections of a cross-listed class, as one row, with the class's booking."""
         if row is not row.classmates[0] and self._options.replaces is not False:
             return RowComparison(row.request, booking, same_as=row.classmates[0].index)
-        comparison = self._compare_booked(_merge_cross_listed_rows(row.classmates, booking), booking)
-        is_listed_whole = {name for classmate in row.classmates for name in classmate.names} == set(booking.names)
+        whole = merge_cross_listed_rows(row.classmates, booking)
+        if row.former:
+            whole = without_members(whole, self.missing_members[booking], row.classmates)
+            comparison = self._compare_regrouped_row(
+                replace(row if row.names == whole.names else whole, former=row.former)
+            )
+        elif booking.is_active:
+            comparison = self._compare_booked(whole, booking)
+        else:
+            comparison = self._compare_with_ended_request(whole, booking)
+        is_listed_whole = {name for classmate in row.classmates for name in classmate.names} == set(whole.names)
         fields = {change.field for change in comparison.changes}
         if comparison.former and self._options.replaces is False:
             return self._report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
         if TIMES in fields and not is_listed_whole and not self._list_overrides_booking(row):
             return self._report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
-        return comparison._replace(request=row.request) if comparison.booking or comparison.conflict else comparison
+        request = row.request._replace(room=whole.request.room, keeps_room=whole.request.keeps_room)
+        return comparison._replace(request=request) if comparison.booking or comparison.conflict else comparison
 
     def _without_past_changes(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """After the term's last day, leave every booking alone. Only rows that never met are requested."""
@@ -559,7 +671,11 @@ class ListComparison:
         assert calendar is not None
         if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
             has_met = any(has_past_meeting(booking.outcome.hours, calendar, today) for booking in comparison.former)
-            if has_met and self._options.replaces is not False and is_over(row.origin.times, calendar, today):
+            if (
+                has_met
+                and self._options.replaces is not False
+                and is_over(comparison.request.fit or ANY, calendar, today)
+            ):
                 return self._report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
             return comparison
         if not (bookings := sections.bookings_of(row)):
@@ -586,75 +702,54 @@ class ListComparison:
         return self._report_conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
 
     def _classify_unpaired_bookings(
-        self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], rows: Sequence[ListRow]
+        self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], state: WriteModel
     ) -> None:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
-        faculty_ids = {request.faculty_id for request in requests}
-        faculty_ids.update(faculty_id for faculty_id, _ in self._context.unclear if faculty_id is not None)
-        is_class_list = _is_class_list(rows)
+        faculty_ids, sent_keys = self._coverage.faculty_ids, untimed_keys(requests, state)
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
             if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
                 continue
-            if keys := self._unclear_keys(booking):
+            has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in booking.origin.members)
+            if keys := self._coverage.unclear_keys(booking):
                 self.unclear += [(key, booking) for key in keys]
-            elif self._is_missing_from_list(booking, faculty_ids, is_class_list):
+            elif has_all_faculties and booking.request.key not in sent_keys and self._may_be_missing(booking):
                 self.missing.append(booking)
-            elif booking.is_active and booking.outcome.fit.hours:
+            elif booking.is_active and booking.outcome.fit.hours and booking not in self.missing_members:
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
                 if not is_named and booking.origin.list_name == self._options.list_name:
                     self.unlisted.append(booking)
 
-    def _unclear_keys(self, booking: TermBooking) -> list[tuple[int | None, str]]:
-        if not self._context.unclear or not booking.is_active:
-            return []
-        # A meaning may have given the booking another name than its row has now.
-        keys = [
-            self._unclear_by_source[source] for source in booking.origin.sources if source in self._unclear_by_source
-        ]
-        for name in booking.names:
-            for faculty_id in self._faculty_ids_by_unclear_section.get(name_key(name), ()):
-                if faculty_id is None or booking.belongs_to(name, faculty_id):
-                    keys.append((faculty_id, name_key(name)))
-        return list(dict.fromkeys(keys))
+    def _find_missing_members(self, unpaired: Sequence[TermBooking]) -> Iterator[tuple[TermBooking, list[Section]]]:
+        """Yield the cross-listed classes that go on although some of their members have left the list."""
+        absent = {
+            each: sections_of(each)
+            for each in unpaired
+            if each.origin.members and not self._coverage.unclear_keys(each)
+        }
+        for booking, sections in (absent | self._pairing.absent_members).items():
+            members = list(filter(self._coverage.covers_section, sections))
+            if 0 < len(members) < len(booking.names) and self._may_be_missing(booking):
+                yield booking, members
 
-    @cached_property
-    def _unclear_by_source(self) -> dict[str, tuple[int | None, str]]:
-        return {source_key(*key, is_short=is_short): key for key in self._context.unclear for is_short in (False, True)}
-
-    def _is_missing_from_list(
-        self, booking: TermBooking, faculty_ids: Collection[int], is_class_list: bool | None
-    ) -> bool:
+    def _may_be_missing(self, booking: TermBooking) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
-        outcome, origin = booking.outcome, booking.origin
-        if not self._pairing.is_from_this_list(booking) or not (
-            booking.is_active or self._is_unresolved_denial(booking)
-        ):
+        outcome, open_denials, releasable = (
+            booking.outcome,
+            self._context.history.open_denials,
+            self._context.releasable,
+        )
+        is_denial = booking.has_origin and outcome.ending == DENIED
+        is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
+        if self._is_term_over or not (is_open and self._pairing.is_from_this_list(booking)):
             return False
-        if self._is_term_over:
+        if releasable is not None and booking.request.transaction_id not in releasable:
             return False
         if not outcome.fit.hours:
-            return self._has_no_timed_rows and booking.request.key not in self._untimed_keys
-        # Lists of classes and of exams say nothing about each other, nor one faculty's list about another's sections.
-        is_covered = is_class_list == (origin.is_beside_classes or not is_short_event(origin.times))
-        has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
-        return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
-
-    def _is_unresolved_denial(self, booking: TermBooking) -> bool:
-        open_denials = self._context.history.open_denials
-        is_denial = booking.has_origin and booking.outcome.ending == DENIED
-        return is_denial and (open_denials is None or booking.outcome.seq in open_denials)
-
-
-def _is_class_list(rows: Sequence[ListRow]) -> bool | None:
-    """Return True for a list with weekly rows, False for a list of exams, and None if the rows do not show its kind."""
-    if any(not is_short_event(row.origin.times) for row in rows):
-        return True
-    # Only a class list's short courses remain if its weekly rows are all unclear.
-    for row in rows:
-        if is_in_exam_list(row) or row.booking is None or not row.booking.origin.is_beside_classes:
-            return False
-    return None
+            return self._has_no_timed_rows
+        return self._coverage.covers_activity(booking.origin) and bool(
+            self._merger.meetings(stated_times(outcome.fit), booking)
+        )
 
 
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:
@@ -662,7 +757,7 @@ def _booking_from_older_release(row: ListRow) -> TermBooking | None:
 
     An earlier release read the row differently (see `ops.lists.courses.released_ids`), so it needs no further room.
     """
-    bookings = [booking for booking in (row.booking, *row.candidates) if booking and booking.is_active]
+    bookings = [booking for booking in (row.booking, *row.candidates, *row.former) if booking and booking.is_active]
     if Times.of(row.origin.times.hours) - union(Times.of(booking.origin.times.hours) for booking in bookings):
         return None
     for booking in bookings:
@@ -681,77 +776,5 @@ def _keeps_former_accounts(row: ListRow, booking: TermBooking) -> bool:
     return had_both and not row.request.has_stated_field(ACCOUNTS)
 
 
-def _with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
-    """Return a row with the values that its list does not state, and on which the bookings that it replaces agree."""
-    first, *others = (kept_values(row, booking) for booking in bookings)
-    values = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
-    if not others and row.names == bookings[0].names:
-        listed, old, is_stated = row.request.fit or ANY, bookings[0].outcome.fit, row.request.has_stated_field
-        values["seats"] = listed.seats if is_stated("seats") else old.seats
-        values["wishes"] = listed.wishes if is_stated("wishes") else listed.wishes or old.wishes
-        details = {name: text for name, text in old.details if not is_stated(DETAILS + name)}
-        values["details"] = tuple(sorted((details | dict(listed.details)).items()))
-    counts = [values.pop(name, None) for name in ("classrooms", "labs")]
-    request = row.request._replace(fit=(row.request.fit or ANY)._replace(**values))
-    if None not in counts:
-        request = request._replace(classrooms=counts[0], labs=counts[1])
-    new = Origin.of(request.fit or ANY)
-    origin = row.origin._replace(times=new.times, seats=new.seats, needs=new.needs, details=new.details)
-    return ListRow(row.index, request, row.names, with_kept_meanings(origin, row, bookings[0]))
-
-
-def _with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:
-    return request._replace(fit=requirements._replace(origin=origin.to_stored()))
-
-
 def _shorten_row_id(row_id: str) -> str:
     return row_id if len(row_id) <= _ROW_ID_CHARS_MAX else short_digest(row_id)
-
-
-def _merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> ListRow:
-    """Return one row for a cross-listed class. The sections that these rows do not mention keep their students."""
-    lead, old = rows[0], booking.origin
-    members = dict(zip(booking.names, old.members, strict=False))
-    for row in rows if members else ():
-        if row.request.has_stated_field("seats"):
-            own_members = row.origin.members or ((row.request.faculty_id, row.origin.seats),)
-            members.update(zip(row.names, own_members, strict=False))
-    enrollments = [seats for _, seats in members.values()]
-    if members and old.seats >= sum(seats for _, seats in old.members):
-        seats = min(sum(enrollments), SEATS_MAX)
-    else:  # the sum was capped at the size of an earlier room, or an earlier release did not record its parts
-        seats = max(old.seats, *(row.origin.seats for row in rows))
-    requirements, first = lead.request.fit or ANY, booking.request.fit or ANY
-    is_first = lead.names[0] == booking.names[0]
-    accounts = {account for row in rows for account in (row.request.fit or ANY).accounts}
-    instructors, changes_accounts = [row.request.fit or ANY for row in rows], True
-    if {name for row in rows if row.request.has_stated_field(ACCOUNTS) for name in row.names} != set(booking.names):
-        # The class does not record which section gave each account, so a part of its sections can only add some.
-        changes_accounts = not accounts.issubset(booking.outcome.fit.accounts)
-        accounts.update(booking.outcome.fit.accounts)
-        instructors.append(booking.outcome.fit)
-    requirements = with_instructors(requirements, combined_times(instructors), accounts)._replace(
-        seats=seats,
-        needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in (row.request.fit or ANY).needs)))),
-        group=first.group,
-        also=first.also,
-        details=requirements.details if is_first else (),
-    )
-    stated = lead.request.stated
-    if stated is not None:
-        stated = frozenset(field for field in stated if is_first or not field.startswith(DETAILS)) | {"seats"}
-    request = lead.request._replace(
-        faculty_id=booking.request.faculty_id, program=booking.request.program, fit=requirements, stated=stated
-    )
-    values = Origin.of(requirements)
-    origin = old._replace(
-        times=lead.origin.times,
-        seats=seats,
-        needs=values.needs,
-        details=values.details,
-        accounts=values.accounts if changes_accounts else old.accounts,
-        members=tuple(members.values()),
-        room=lead.origin.room,
-        meanings=lead.origin.meanings,
-    )
-    return ListRow(lead.index, request, booking.names, origin, booking)

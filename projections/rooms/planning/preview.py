@@ -139,8 +139,11 @@ class ImportPreview:
         room_counts = self._count_allocated_rooms(open_term, outcomes)
         for booking in preview.withdrawn_bookings:
             dry_run.release(booking.transaction_id, booking.faculty_id)
-        if preview.changed_rows:
-            preview = BookingChanges(dry_run).apply(preview, rows, comparison.rows, term)
+        row_count = len(rows)
+        rows += [preparer.prepare(index, row) for index, row in enumerate(comparison.remainders, row_count)]
+        preview = BookingChanges(dry_run, term, preview, rows, comparison).apply(context.follows_steps)
+        preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, rows)))
+        del rows[row_count:]
         preview = self._decide_rows(preview, rows, term, planner)
         for index, stored_row in preparer.retried.items():
             if stored_row.result.status == rows[index].result.status:  # the log need not repeat a denial every night

@@ -139,13 +139,36 @@ class PreviewMove(NamedTuple):
     fit: Requirements
 
 
-@added_fields("missing", "unlisted", "unclear", "seq", later=[("room_changes",), ("continuable",)])
+class Replacement(NamedTuple):
+    """A step that requests the `parts`, applies their exceptions, releases `former` and then requests the `retries`.
+
+    A part that finds no room before the release is denied, and has a retry. Its denial keeps the class under *Today* if
+    the import stops in between. If any request gets another status than previewed, reverse the whole step.
+    """
+
+    parts: Sequence[PreviewRow]
+    former: Sequence[SupersededAllocation]
+    retries: Sequence[PreviewRow] = ()
+
+
+class MissingMember(NamedTuple):
+    """A section that has left the list, while its cross-listed class goes on."""
+
+    faculty_id: int
+    name: str
+    booking: UnpairedBooking
+    is_removed: bool
+
+
+@added_fields(
+    "missing", "unlisted", "unclear", "seq", later=[("room_changes",), ("continuable",), ("steps", "missing_members")]
+)
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
     `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
     after the previous one has finished: `withdrawn_bookings`, `amendments`, `replacements`, `room_changes`, `first`,
-    `moves`, `planned`, `last`.
+    `moves`, `planned`, `last`. With `ListContext.follows_steps`, `steps` takes the place of the second to fourth.
 
     amendments: The amendments of each correction.
     room_changes: The corrections that move bookings to the rooms that their rows name, or back to their own.
@@ -160,6 +183,8 @@ class ListPreview(NamedTuple):
     missing, unlisted, unclear: The bookings without a row; see `ListComparison`.
     seq: The last event of the state that it was compared with.
     continuable: The imports that sending it may continue; see `ImportHistory`.
+    steps: The amendments, replacements and room changes in order. One may free a room for another.
+    missing_members: The sections that have left cross-listed classes.
     """
 
     rows: Sequence[PreviewRow]
@@ -182,6 +207,8 @@ class ListPreview(NamedTuple):
     seq: int = 0
     room_changes: Sequence[CorrectPlacements] = ()
     continuable: Mapping[str, str] = {}
+    steps: Sequence[CorrectPlacements | Replacement] = ()
+    missing_members: Sequence[MissingMember] = ()
 
     @property
     def is_term_over(self) -> bool:
@@ -192,6 +219,11 @@ class ListPreview(NamedTuple):
     def withdrawn_bookings(self) -> Sequence[UnpairedBooking]:
         """The missing bookings to release, or to dismiss if they were denied."""
         return self.missing if self.options.releases_missing else ()
+
+    @property
+    def release_count(self) -> int:
+        """The number of missing bookings and members that the import releases."""
+        return len(self.withdrawn_bookings) + sum(member.is_removed for member in self.missing_members)
 
     @property
     def first_day(self) -> date | None:
@@ -223,6 +255,10 @@ class ListPreview(NamedTuple):
     def changed_faculties(self) -> set[int]:
         """The ids of the faculties whose existing requests the import changes or releases."""
         faculty_ids = {allocation.faculty_id for row in self.changed_rows for allocation in row.former}
+        for step in self.steps:
+            changed = step.former if isinstance(step, Replacement) else step.amendments
+            faculty_ids.update(each.faculty_id for each in changed)
+        faculty_ids.update(member.booking.faculty_id for member in self.missing_members if member.is_removed)
         return faculty_ids | {booking.faculty_id for booking in self.withdrawn_bookings}
 
     @property

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import date
 from typing import Final
@@ -11,6 +11,7 @@ from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -18,8 +19,8 @@ from projections.rooms.planning.dry_run import DryRun
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.list_comparison import RowComparison
-from projections.rooms.planning.preview_results import PreviewRow, UnpairedBooking
+from projections.rooms.planning.list_comparison import ListComparison, RowComparison
+from projections.rooms.planning.preview_results import MissingMember, PreviewRow, UnpairedBooking
 from projections.rooms.planning.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.row_dates import limit_row_from_today
 from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
@@ -86,6 +87,18 @@ class RowPreparer:
             rooms,
             not booking.is_active,
         )
+
+    def describe_missing_members(
+        self, comparison: ListComparison, rows: Sequence[PreviewRow]
+    ) -> Iterator[MissingMember]:
+        """Call this once the replacements have been tried."""
+        replaced = set[int]()
+        for row in (rows[index] for exchange in comparison.exchanges for index in exchange.indexes):
+            origin = None if row.is_refused else Origin.from_stored((row.request.fit or ANY).origin)
+            replaced.update(origin.replaces if origin else ())
+        for booking, members in comparison.missing_members.items():
+            for member in members:
+                yield MissingMember(*member, self.describe_unpaired(booking), booking.outcome.seq in replaced)
 
     def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
         return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])
@@ -160,9 +173,7 @@ class RowPreparer:
 
     def _as_new_request(self, row: PreviewRow, first_day: date | None) -> PreviewRow:
         """Give a section an unused id and the meetings that the primary will book, and drop unknown preferences."""
-        request, calendar, since = row.wish, self._term.calendar, self._dry_run.since
-        while self._dry_run.outcome(request) is not None:
-            request = request._replace(transaction_id=derive_next_id(request.transaction_id))
+        request, calendar, since = self._dry_run.with_unused_id(row.wish), self._term.calendar, self._dry_run.since
         requirements = request.fit or ANY
         missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:

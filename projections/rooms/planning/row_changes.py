@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.meeting_times import Hours, hours_overlap
-from projections.rooms.domain.origin import Origin, stated_times
+from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -101,7 +101,7 @@ class RowMerger:
             fields.append(SECTIONS)
         if row.request.faculty_id != booking.request.faculty_id:
             fields.append(FACULTY)
-        if row.origin.room and booking.origin.room not in ("", row.origin.room):
+        if row.origin.room and booking.origin.has_kept_rooms and booking.origin.room != row.origin.room:
             fields.append(ROOM)
         if fields and booking.is_imported and not booking.has_origin:
             if not self._corrects_rounding and was_rounded_to_weeks(row.origin.times, booking.origin.times):
@@ -180,7 +180,7 @@ class RowMerger:
             fields.add(ROOMS)
         if booking.displayed_name != booking.names[0]:
             fields.add(SECTIONS)
-        if booking.is_moved_by_hand and imported.room and imported.room not in self._current_rooms(booking):
+        if booking.is_moved_by_hand and imported.has_kept_rooms and imported.room not in self._current_rooms(booking):
             fields.add(ROOM)
         return fields | {DETAILS + name for name, _ in set(current.details) ^ set(imported.details)}
 
@@ -254,6 +254,11 @@ class RowMerger:
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
         times = self.merged_times(row, old.times, fields, booking)
         is_short_class = is_short_event(times) and (old.is_beside_classes or not is_short_event(old.times))
+        room, rooms_kept = new.room, new.rooms_kept
+        if old.has_kept_rooms and ROOM not in fields:
+            room, rooms_kept = old.room, old.rooms_kept
+        elif rooms_kept and room and ROOM not in fields and self._current_rooms(booking) != (room,):
+            rooms_kept = KEPT_LATER
         return with_kept_meanings(new, row, booking)._replace(
             times=times,
             seats=new.seats if SEATS in fields else old.seats,
@@ -264,7 +269,8 @@ class RowMerger:
             replaces=old.replaces,
             is_beside_classes=new.is_beside_classes or (is_short_class and not is_in_exam_list(row)),
             name=row.names[0] if SECTIONS in fields else old.name,
-            room=new.room if ROOM in fields else old.room or new.room,
+            room=room,
+            rooms_kept=rooms_kept,
             room_counts=row.request.room_counts if old.room_counts and ROOMS in fields else old.room_counts,
         )
 
@@ -351,6 +357,15 @@ class RowMerger:
             yield FieldChange(ACCOUNTS, current.accounts, requirements.accounts, ACCOUNTS in conflicts)
         for name, text in _row_details(row, fields):
             yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)
+
+    def describe_regrouping(self, row: ListRow) -> list[FieldChange]:
+        """Return how a row differs from the bookings that it replaces. Times and rooms are those of the first one."""
+        first, names = row.former[0], tuple({name: None for booking in row.former for name in booking.names})
+        fields = [field for field in self.changed_fields(row, first) if field in (HOURS, DATES, ROOM, ROOMS)]
+        changes = list(self.describe(row, first, self.pending_fields(row, first, fields)))
+        if not changes or any(booking.names != row.names for booking in row.former):
+            changes.insert(0, FieldChange(SECTIONS, names, row.names))
+        return changes
 
     def _resolve_times(self, times: Requirements, current: Requirements) -> Hours:
         with suppress(InvalidDates):

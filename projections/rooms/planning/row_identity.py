@@ -11,6 +11,7 @@ from typing import Final, Protocol
 from projections.rooms.domain.meeting_times import ALL_WEEKS
 from projections.rooms.domain.name_matching import course_key, normalize_name
 from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 
@@ -81,6 +82,10 @@ def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool
 
     An exam can have the hours and the id of its class, but it takes place neither in the first week nor weekly.
     """
+    if not has_same_id and any(
+        is_single_date(each.origin.times) and not each.origin.is_beside_classes for each in (row, booking)
+    ):
+        return False  # a list of exams has no courses
     weeks = (item.origin.times.weeks or ALL_WEEKS for item in (row, booking))
     short, long = sorted(weeks, key=int.bit_count)
     has_same_hours = row.origin.times.hours == booking.origin.times.hours

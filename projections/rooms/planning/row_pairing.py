@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import replace
 from itertools import chain, product
 from operator import attrgetter
 from typing import Final, TypeAlias
 
 from projections.rooms.domain.meeting_times import hours_overlap, meetings
 from projections.rooms.domain.name_matching import course_key, name_key
-from projections.rooms.domain.origin import MEANS_WEEKS, Origin
+from projections.rooms.domain.origin import MEANS_WEEKS
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_meanings import (
     find_groups,
@@ -20,7 +20,11 @@ from projections.rooms.planning.changed_meanings import (
     may_share_meetings,
     source_key,
 )
-from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.list_row import ListRow as ListRow
+from projections.rooms.planning.list_row import is_same_activity
+from projections.rooms.planning.list_row import room_kind as room_kind
+from projections.rooms.planning.list_row import section_key as section_key
+from projections.rooms.planning.regrouping import Regrouping, Section
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import Listed, RowIds, has_become_exam_or_course, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
@@ -30,50 +34,16 @@ _CANDIDATES_MAX: Final = 50
 """A key that more bookings share, such as an id column with one value, identifies none of them."""
 
 
-@dataclass(slots=True, eq=False)
-class ListRow:
-    """A row with meeting times, its values, and what `RowPairing` found for it.
-
-    - `booking`: the booking that it stands for. If that is a cross-listed class, `classmates` are all its rows
-    - `former`: the bookings that only a new request can replace, because their sections differ
-    - `candidates`: the bookings of which it is unclear whether the row stands for one
-    - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
-    """
-
-    index: int
-    request: ImportedRequest
-    names: tuple[str, ...]
-    origin: Origin
-    booking: TermBooking | None = None
-    classmates: Sequence[ListRow] = ()
-    former: Sequence[TermBooking] = ()
-    candidates: Sequence[TermBooking] = ()
-    misread_as: TermBooking | None = None
-
-    @property
-    def is_unpaired(self) -> bool:
-        return self.booking is None and not self.former and not self.candidates
-
-
 _Test: TypeAlias = Callable[[ListRow, TermBooking], bool]
 _Item: TypeAlias = ListRow | TermBooking
-
-
-def section_key(item: _Item) -> Hashable:
-    """Return what a change to a row cannot alter: its section, and whether it is a series or an event."""
-    return item.request.faculty_id, item.names, is_short_event(item.origin.times)
-
-
-def room_kind(item: _Item) -> Hashable:
-    counts = item.request.room_counts if isinstance(item, ListRow) else item.room_counts
-    return tuple(count > 0 for count in counts)
 
 
 class RowPairing:
     """Pair rows with the bookings of their list, starting with the most certain pairs.
 
     `is_unchanged` tests whether a row equals a booking's last import, `has_values` whether it equals the booking as it
-    is now, and `may_change` whether a row with other times may still mean the booking.
+    is now, and `may_change` whether a row with other times may still mean the booking. `is_complete` and
+    `absent_members` are as in `Regrouping`.
     """
 
     def __init__(
@@ -84,7 +54,10 @@ class RowPairing:
         is_unchanged: _Test,
         has_values: _Test,
         may_change: _Test,
+        is_complete: Callable[[Section], bool] = lambda _section: False,
     ) -> None:
+        self._all_rows, self._is_complete = rows, is_complete
+        self.absent_members: dict[TermBooking, list[Section]] = {}
         self._rows, self._bookings, self._list_name = rows, bookings, list_name
         self._is_unchanged, self._booking_matches_row, self._may_change = is_unchanged, has_values, may_change
         self.faculty_ids = {row.request.faculty_id for row in rows}
@@ -92,16 +65,20 @@ class RowPairing:
         """The bookings that have been matched to a row."""
 
     def run(self) -> None:
-        all_rows, own = self._rows, [booking for booking in self._bookings if self.is_from_this_list(booking)]
+        own = [booking for booking in self._bookings if self.is_from_this_list(booking)]
         active = [booking for booking in own if booking.is_active]
         # The latest request explains why a row has no room.
         ended = [booking for booking in reversed(own) if not booking.is_active]
         others = [booking for booking in self._bookings if booking.is_active and not self.is_from_this_list(booking)]
         self._pair_by_equal_key(active, lambda item: item.request.key, self._is_unchanged)
         self._pair_by_equal_key(active, _weekly_key, self._is_unchanged)
-        self._pair_by_equal_key([*active, *others], _section_and_hours_key, self._booking_matches_row)
+        # `Regrouping` tells parallel classes apart by their rooms and instructors.
+        unpaired = self._unpaired_bookings(active)
+        counts = Counter(map(_weekly_key, self._rows)) | Counter(map(_weekly_key, self._unpaired_bookings(own)))
+        single = [booking for booking in unpaired if counts[_weekly_key(booking)] == 1]
+        self._pair_by_equal_key([*single, *others], _section_and_hours_key, self._booking_matches_row)
         self._pair_by_equal_key([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
-        ids = RowIds(all_rows, active) if self._unpaired_rows() else RowIds((), ())
+        ids = RowIds(self._all_rows, active) if self._unpaired_rows() else RowIds((), ())
         for bookings in (active, ended):
             if bookings is ended:
                 self._pair_by_equal_key(ended, _weekly_key, self._is_unchanged)
@@ -110,24 +87,32 @@ class RowPairing:
                 unpaired = self._unpaired_bookings(bookings)
                 for rows, group in find_reinterpreted_groups(self._rows, unpaired, test):
                     self._pair_reinterpreted(rows, group)
+            open_rows = self._unpaired_rows()
+            # A denied request can pass its meetings to the same row as a booking.
+            denied = [booking for booking in ended if booking.has_origin] if bookings is active else []
+            unpaired = self._unpaired_bookings([*bookings, *denied])
             self._pair_by_id(bookings, ids, includes_row_numbers=False)
-            self._pair_by_unique_key(bookings, _id_key)
-            self._pair_by_unique_key(bookings, _times_key)
-            if bookings is active:
-                self._pair_cross_listed(active)
+            if unpaired:
+                self._regroup(open_rows, unpaired, ids)
             self._pair_unambiguous_matches(bookings, _weekly_key, _has_become_exam_or_course)
-            self._pair_remaining(bookings)
         self._pair_reinterpreted_at_other_hours(active)
         self._pair_despite_unstated_fields(active)
         for bookings in (active, ended):
             self._pair_by_id(bookings, ids, includes_row_numbers=True)
             self._pair_by_other_names(bookings, ids)
             self._pair_across_faculties(bookings, ids)
-        self._pair_regrouped(own)
+        self._pair_misread_names(own)
         self._mark_reused_ids(active, ids)
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         listed = [booking for booking in ended if booking.request.faculty_id in self.faculty_ids]
         self._pair_unambiguous_matches(listed, ids.stable_id, _may_be_same_activity)
+
+    def _regroup(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], ids: RowIds) -> None:
+        regrouping = Regrouping(self._all_rows, ids, self._may_change, self._is_complete)
+        regrouping.run(rows, bookings)
+        self.absent_members |= regrouping.absent_members
+        for row in rows:
+            self.paired.update(filter(None, (row.booking, *row.former, *row.candidates)))
 
     def _pair_under_former_names(self, bookings: Sequence[TermBooking]) -> None:
         """Pair rows with the bookings that were made from them while their columns had other roles."""
@@ -202,7 +187,7 @@ class RowPairing:
             is_short_class = keeps_dates(row, booking) and (
                 MEANS_WEEKS in booking.origin.meanings or have_same_hours(row, booking)
             )
-            is_match = is_same_kind and (is_short_class or _is_same_activity(row, booking))
+            is_match = is_same_kind and (is_short_class or is_same_activity(row, booking))
             if len(rows) == len(group) == 1 and is_match and self._may_change(row, booking):
                 self._pair(row, booking)
 
@@ -228,7 +213,7 @@ class RowPairing:
         pairing.paired.update(self.paired)
         pairing.run()
         pairing._pair_despite_unstated_fields(latest)
-        return {row.index: [row.booking] for row in rows if row.booking}
+        return {row.index: [row.booking] if row.booking else [*row.former] for row in rows}
 
     def is_from_this_list(self, booking: TermBooking) -> bool:
         """Return whether this list made a booking, and may therefore change it."""
@@ -282,17 +267,6 @@ class RowPairing:
             if not other_rows and not other_bookings and is_same_kind and self._may_change(row, booking):
                 self._pair(row, booking)
 
-    def _pair_remaining(self, bookings: Iterable[TermBooking]) -> None:
-        """Pair a section's only open row with its only unpaired booking. Several of either are ambiguous."""
-        for rows, group in self._group_by_key(bookings, lambda item: (section_key(item), room_kind(item))):
-            candidates = [booking for booking in group if any(self._may_change(row, booking) for row in rows)]
-            if len(rows) == len(candidates) == 1:
-                self._pair(rows[0], candidates[0])
-            elif candidates and candidates[0].is_active:
-                self.paired.update(candidates)
-                for row in rows:
-                    row.candidates = candidates
-
     def _pair_unambiguous_matches(
         self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test
     ) -> None:
@@ -318,7 +292,7 @@ class RowPairing:
             if not _may_be_same_activity(row, booking):
                 return False
             if row.names == booking.names:
-                return not _is_same_activity(row, booking)
+                return not is_same_activity(row, booking)
             is_stable = ids.is_stable(row.origin.row_id)
             return (is_stable or includes_row_numbers) and is_renamed(row, booking, has_stable_id=is_stable)
 
@@ -345,7 +319,7 @@ class RowPairing:
         def is_match(row: ListRow, booking: TermBooking) -> bool:
             return (
                 row.names != booking.names
-                and _is_same_activity(row, booking)
+                and is_same_activity(row, booking)
                 and not ids.are_different_sections(row, booking)
             )
 
@@ -384,60 +358,7 @@ class RowPairing:
         for row in rows:
             row.former = [*row.former, booking]
 
-    def _pair_cross_listed(self, bookings: Sequence[TermBooking]) -> None:
-        """Pair the rows that name some of a booking's sections, or more sections than it has."""
-        unpaired = self._unpaired_bookings(bookings)
-        rows_by_name = defaultdict[str, list[ListRow]](list)
-        for row in self._rows:
-            for name in row.names:
-                rows_by_name[name].append(row)
-        single_keys = {section_key(booking) for booking in unpaired if len(booking.names) == 1}
-        successors = defaultdict[int, set[str]](set)
-        for booking in bookings:
-            for seq in booking.origin.replaces:
-                successors[seq].update(booking.names)
-        for booking in unpaired:
-            if rows := self._cross_listed_rows(booking, rows_by_name, single_keys):
-                self._pair_cross_listed_rows(booking, rows, successors[booking.outcome.seq])
-
-    def _cross_listed_rows(
-        self, booking: TermBooking, rows_by_name: dict[str, list[ListRow]], single_keys: Collection[Hashable]
-    ) -> list[ListRow]:
-        """Return, for each of a booking's names, its row at the booking's hours, or else its only row."""
-        found: dict[ListRow, None] = {}
-        for name in booking.names:
-            rows = [
-                row
-                for row in rows_by_name.get(name, ())
-                if row.names != booking.names
-                and row.booking is None
-                and _is_same_activity(row, booking)
-                and (len(row.names) > 1 or booking.belongs_to(name, row.request.faculty_id))
-                and (room_kind(row) == room_kind(booking) or not row.request.has_stated_field("rooms"))
-            ]
-            if same_hours := [row for row in rows if row.origin.times.hours == booking.origin.times.hours]:
-                found[same_hours[0]] = None
-            elif len(rows) == 1 and section_key(rows[0]) not in single_keys and self._may_change(rows[0], booking):
-                found[rows[0]] = None
-        return list(found)
-
-    def _pair_cross_listed_rows(self, booking: TermBooking, rows: list[ListRow], replaced_names: set[str]) -> None:
-        """Decide whether rows are still one class. `replaced_names` are sections that already have a new request."""
-        names = {name for row in rows for name in row.names}
-        is_together = all(row.origin.times == rows[0].origin.times and not row.former for row in rows)
-        is_separated = replaced_names or (len(rows) > 1 and rows[0].request.has_stated_field("cross_listing"))
-        if names <= set(booking.names) and is_together and not is_separated:
-            for row in rows:
-                row.classmates = rows
-                self._pair(row, booking)
-        elif set(booking.names) <= names | replaced_names:
-            self._replace(rows, booking)
-        else:  # releasing it would cost a section that the list does not mention its room
-            self.paired.add(booking)
-            for row in rows:
-                row.candidates = [*row.candidates, booking]
-
-    def _pair_regrouped(self, bookings: Sequence[TermBooking]) -> None:
+    def _pair_misread_names(self, bookings: Sequence[TermBooking]) -> None:
         """Pair the requests that an earlier release made from the same rows, because it read fewer columns.
 
         Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A request
@@ -491,7 +412,7 @@ class _Successors:
         has_name = row.request.program == program if booking.request.course in self.listed_courses else has_words
         # A row's enrollment may now be the larger of two columns.
         has_size = row.origin.seats >= booking.origin.seats and room_kind(row) == room_kind(booking)
-        overlaps = _is_same_activity(row, booking) and hours_overlap(booking.outcome.hours, row.origin.times.times)
+        overlaps = is_same_activity(row, booking) and hours_overlap(booking.outcome.hours, row.origin.times.times)
         return has_name and has_size and overlaps
 
 
@@ -514,16 +435,12 @@ def _have_same_demand(row: Listed, booking: Listed) -> bool:
 
 
 def _has_become_exam_or_course(row: ListRow, booking: TermBooking) -> bool:
-    return not _is_same_activity(row, booking) and has_become_exam_or_course(row, booking, has_same_id=False)
+    return not is_same_activity(row, booking) and has_become_exam_or_course(row, booking, has_same_id=False)
 
 
 def _may_be_same_activity(row: ListRow, booking: TermBooking) -> bool:
     """For a row with a booking's id, also accept a course that has become as short as an exam, or the reverse."""
-    return _is_same_activity(row, booking) or has_become_exam_or_course(row, booking, has_same_id=True)
-
-
-def _is_same_activity(row: ListRow, booking: TermBooking) -> bool:
-    return is_short_event(row.origin.times) == is_short_event(booking.origin.times)
+    return is_same_activity(row, booking) or has_become_exam_or_course(row, booking, has_same_id=True)
 
 
 def _section_and_hours_key(item: _Item) -> Hashable:
@@ -538,12 +455,3 @@ def _weekly_key(item: _Item) -> Hashable:
 
 def _row_id_key(item: _Item) -> Hashable:
     return (item.request.faculty_id, item.origin.row_id) if item.origin.row_id else None
-
-
-def _id_key(item: _Item) -> Hashable:
-    return (section_key(item), item.origin.row_id) if item.origin.row_id else None
-
-
-def _times_key(item: _Item) -> Hashable:
-    times = item.origin.times
-    return section_key(item), times.hours, times.weeks

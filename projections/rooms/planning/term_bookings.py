@@ -61,7 +61,8 @@ class SupersededAllocation(NamedTuple):
 class TermBooking:
     """A request that has a result. `request` is as it was first sent.
 
-    `names` and `origin` have the values of its row, or its current values if it was made by hand.
+    `names` and `origin` have the values of its row, or its current values if it was made by hand. `is_interrupted`
+    means that it was denied, and that its import stopped after releasing a booking to make room for it.
     """
 
     request: ImportedRequest
@@ -71,6 +72,7 @@ class TermBooking:
     is_imported: bool
     has_origin: bool = False
     is_moved_by_hand: bool = False
+    is_interrupted: bool = False
 
     @property
     def displayed_name(self) -> str:
@@ -127,7 +129,10 @@ def term_bookings(
     bookings = _build_bookings(state, term, outcomes, rows, history)
     bookings = [booking for booking in bookings if booking.outcome.seq not in history.undone]
     confirmed = {booking.outcome.seq: booking for booking in bookings if booking.outcome.ending == CONFIRMED}
-    bookings = [booking for booking in bookings if not _is_failed_replacement(booking, confirmed)]
+    failed = {booking for booking in bookings if _is_failed_replacement(booking, confirmed)}
+    for booking in failed:
+        booking.is_interrupted = booking.outcome.seq in (history.open_denials or ())
+    bookings = [booking for booking in bookings if booking.is_interrupted or booking not in failed]
     replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)
     bookings = [
         booking

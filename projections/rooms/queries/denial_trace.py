@@ -14,7 +14,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import DENIED, RequestHistory
+from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
 """Imports derive their transaction ids as UUIDs of version 5."""
@@ -38,7 +38,7 @@ class DenialTrace:
         self._unreplaced = defaultdict[tuple[object, ...], list[Booking]](list)
         self._undone = defaultdict[tuple[object, ...], list[Booking]](list)
         for booking in requests:
-            if booking.state == DENIED or booking.confirmed_seq:
+            if booking.confirmed_seq or (booking.state == DENIED and not _is_failed_replacement(booking)):
                 self._add(booking)
         remaining = (denial for denial in self._denials if denial.number not in self.replacements)
         self.open_rows = {denial.row for denial in remaining if not denial.dismissed_seq}
@@ -107,6 +107,19 @@ def namesakes(history: RequestHistory, denials: Sequence[Booking]) -> Iterator[B
         yield from history.bookings_with_names(term, names, after=next(history.bookings(term, [DENIED])).number - 1)
 
 
+def _is_failed_replacement(denial: Booking) -> bool:
+    """Return whether the bookings that a denied request was to replace kept their rooms, or got them back."""
+    former = [booking for booking in denial.replaced_bookings if booking.confirmed_seq]
+    if not any(
+        each.reported_state == CONFIRMED or max(each.ended_seq, each.cancelled_seq) > denial.number for each in former
+    ):
+        return False
+    import_id = denial.step_at(denial.number).import_id
+    return not any(
+        import_id and each.ended_seq and each.step_at(each.ended_seq).import_id == import_id for each in former
+    )
+
+
 def _period_in_force(booking: Booking, calendar: TermCalendar) -> Times:
     if booking.is_undone and not (booking.past_placements or _kept_by_undo(booking)):
         return NEVER
@@ -146,6 +159,12 @@ def _replaced_denials(denials: Sequence[Booking], request: Booking) -> Sequence[
 def _are_parallel_rows(first: Booking, second: Booking) -> bool:
     """Return whether two rows only share their names, as in a list without sections. Their instructors differ."""
     old, new = first.requirements, second.requirements
+    denied, later = first.origin, second.origin
+    if denied and later and later.rooms_kept and denied.list_name == later.list_name:
+        # From format level 6, an origin names every denial that it replaces, except an attempt of its own import.
+        return (old.origin, old.also) != (new.origin, new.also) or not any(
+            each.confirmed_seq for each in first.replaced_bookings
+        )
     have_other_accounts = old.accounts and new.accounts and set(old.accounts).isdisjoint(new.accounts)
     return bool(old.origin and new.origin and have_other_accounts) and old.also == new.also
 

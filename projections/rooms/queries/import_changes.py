@@ -246,6 +246,8 @@ class _ImportReader:
     def _changes_for_new_request(self, booking: Booking) -> Iterator[ImportChange]:
         ended_seq = booking.ended_seq
         if booking.state == DENIED and not booking.dismissed_seq:
+            if any(old.reported_state == CONFIRMED for old in booking.at(booking.number).replaced_bookings):
+                return  # this attempt needs no decision once the replaced bookings are back
             yield self._dismissal_of(booking)
             if hand_booking := self._hand_bookings.get(booking.number):
                 yield _build_change(UndoAction.WITHDRAW, hand_booking, Obstacle.BOOKED_AGAIN)

@@ -101,7 +101,7 @@ def print_section_list_changes(report: ImportReport, preview: ListPreview) -> No
 
 def _row_kind_heading(kind: RowKind, preview: ListPreview) -> str:
     if kind == RowKind.MISSING:
-        effect = "to be released" if preview.withdrawn_bookings else "kept; --release-missing releases them"
+        effect = "to be released" if preview.options.releases_missing else "kept; --release-missing releases them"
         return f"Missing from the list ({effect})"
     if kind == RowKind.CHANGED:
         return "Changed"
@@ -189,6 +189,10 @@ def _print_unplaced_sections(rows: Sequence[RowResult], preview: ListPreview) ->
             echo(printable_text(f"    {get_translations(LANGUAGE)('plan.other_times')} {'; '.join(row.other_times)}"))
     if repeated[REPEATED_MAX:]:
         echo(f"  and {len(repeated) - REPEATED_MAX} more that had no room before either; see aulario today")
+    if not preview.options.releases_missing and any(
+        row.is_refused and row.replaced_allocations for row in preview.rows
+    ):
+        echo("If the list is complete, --release-missing lets a new request have the room of the booking it replaces.")
     if not preview.options.again and (denied_count := sum(row.status != INVALID for row in repeated)):
         echo(f"{format_count(denied_count, 'row')} got no room when sent before; --again tries again.")
 
@@ -291,7 +295,7 @@ def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: f
         for number, noun, effect in (
             (len(submission.applied_moves), "allocation", "moved"),
             (len(submission.amended_ids), "request", "changed"),
-            (len(submission.withdrawn_ids), "missing row", "released"),
+            (sum(row.status == CANCELED for row in report.results_by_kind[RowKind.MISSING]), "missing row", "released"),
         )
         if number
     ]

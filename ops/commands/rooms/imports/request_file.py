@@ -166,7 +166,7 @@ def import_request_file(
         raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
     if options.is_dry_run and preview is not None:
         _end_dry_run(parsed_file, preview, output)
-    if preview is None or preview.rows_to_send or preview.withdrawn_bookings or parsed_file.answers_to_save:
+    if preview is None or preview.rows_to_send or preview.changed_faculties or parsed_file.answers_to_save:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
         description = _describe_what_will_be_sent(parsed_file, preview, term)
@@ -210,7 +210,12 @@ def _read_request_file(
 def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -> None:
     """Print the preview's changes to existing bookings, leaving stdout to the JSON results."""
     with redirect_stdout(sys.stderr):
-        if preview.changed_rows or preview.missing or any(row.conflict for row in preview.rows):
+        if (
+            preview.changed_rows
+            or preview.missing
+            or preview.missing_members
+            or any(row.conflict for row in preview.rows)
+        ):
             print_section_list_changes(ImportReport(parsed_file, preview, _SAY), preview)
         print_moves(preview)
 
@@ -306,7 +311,7 @@ def _summarize_preview(preview: ListPreview | None) -> str:
     with_room = sum(row.has_room for row in preview.rows_to_send)
     effects = [f"{with_room} with a room", f"{len(preview.rows_to_send) - with_room} without"]
     changed_count = sum(not row.is_refused for row in preview.changed_rows)
-    numbers = (len(preview.moves), "move"), (changed_count, "change"), (len(preview.withdrawn_bookings), "release")
+    numbers = (len(preview.moves), "move"), (changed_count, "change"), (preview.release_count, "release")
     effects += [format_count(number, noun) for number, noun in numbers if number]
     return f" ({', '.join(effects)})"
 
@@ -333,6 +338,8 @@ def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: Clust
         print_results(report, submission, time.monotonic() - start_s)
     if submission.unsaved_answers and not submission.is_halted:
         echo("could not keep the answers and columns with a program's key; use a faculty's or operator's", err=True)
+    for name in dict.fromkeys(submission.lost_bookings.values()):
+        echo(printable_text(_SAY("imports.lost_room", name=name)), err=True)
     if job.mismatches:
         echo(f"{format_count(len(job.mismatches), 'request')} did not get the previewed result", err=True)
     if submission.import_id:

@@ -129,7 +129,13 @@ class Registrar:
         imported = imported.with_named_rooms() if keeps_rooms else imported
         machine = self.driver.machine.fresh()
         machine.restore(self.driver.machine.to_plain())
-        context = ListContext(read_import_history(self.history, TERM), unreadable_row_sections(imported), faculty_ids)
+        context = ListContext(
+            read_import_history(self.history, TERM),
+            unreadable_row_sections(imported),
+            faculty_ids,
+            keeps_rooms=keeps_rooms,
+            follows_steps=True,
+        )
         dry_run = ImportPreview(machine, self.seq, self.driver.now_us, FACULTIES)
         preview = dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options), context=context)
         self.report = ImportReport(imported, preview, TEXTS)

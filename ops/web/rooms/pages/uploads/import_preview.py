@@ -103,7 +103,7 @@ class ImportView:
         job, report, translate = self._import_job, self._report, self._translate
         parsed_file, preview, groups = job.parsed_file, job.preview, self._row_groups()
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
-        withdrawn = 0 if preview is None else len(preview.withdrawn_bookings)
+        withdrawn = 0 if preview is None else preview.release_count
         changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
         unusable = [
             *parsed_file.unusable_answers,
@@ -120,6 +120,7 @@ class ImportView:
             "has_effect": bool(pending or withdrawn or parsed_file.answers_to_save),
             "has_choices": any(row.choice is not None for row in changed_rows),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
+            "offers_release": job.options.releases_missing or report.would_releasing_matter,
             "may_release": all(
                 may_change_faculty(actor_of(self._person), row.faculty_id)
                 for row in (preview.missing if preview else ())
@@ -301,6 +302,7 @@ class ImportView:
         translate = self._translate
         if self._import_job.refusal:
             yield self._describe_refused_moves(self._import_job.refusal)
+            yield from (translate("imports.lost_room", name=name) for name in self._import_job.lost_names)
         for (request, previewed, actual, _), cause in self._import_job.mismatches:
             got, shown = (
                 abbreviate_room_ids(current_rooms(result)) or translate("wishes.nothing")

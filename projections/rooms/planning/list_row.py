@@ -1,0 +1,50 @@
+"""Internal: a row of a list while it is being matched with bookings."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass
+
+from projections.rooms.domain.origin import Origin
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.row_dates import is_short_event
+from projections.rooms.planning.term_bookings import TermBooking
+
+
+@dataclass(slots=True, eq=False)
+class ListRow:
+    """A row with meeting times, its values, and what `RowPairing` found for it.
+
+    - `booking`: the booking that it stands for. If that is a cross-listed class, `classmates` are all its rows
+    - `former`: the bookings that only a new request can replace, because they are divided or combined differently
+    - `candidates`: the bookings of which it is unclear whether the row stands for one
+    - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
+    """
+
+    index: int
+    request: ImportedRequest
+    names: tuple[str, ...]
+    origin: Origin
+    booking: TermBooking | None = None
+    classmates: Sequence[ListRow] = ()
+    former: Sequence[TermBooking] = ()
+    candidates: Sequence[TermBooking] = ()
+    misread_as: TermBooking | None = None
+
+    @property
+    def is_unpaired(self) -> bool:
+        return self.booking is None and not self.former and not self.candidates
+
+
+def section_key(item: ListRow | TermBooking) -> Hashable:
+    """Return what a change to a row cannot alter: its section, and whether it is a series or an event."""
+    return item.request.faculty_id, item.names, is_short_event(item.origin.times)
+
+
+def room_kind(item: ListRow | TermBooking) -> Hashable:
+    counts = item.request.room_counts if isinstance(item, ListRow) else item.room_counts
+    return tuple(count > 0 for count in counts)
+
+
+def is_same_activity(row: ListRow, booking: TermBooking) -> bool:
+    return is_short_event(row.origin.times) == is_short_event(booking.origin.times)
