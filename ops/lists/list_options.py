@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from ops.lists.values.meanings import ValueMeaning
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -24,6 +25,14 @@ class BookedPart(NamedTuple):
     has_meanings: bool
 
 
+class ListedBooking(NamedTuple):
+    """A request that an earlier import of the same list made, with the hours that its rows had."""
+
+    hours: Hours
+    is_short_event: bool
+    has_kept_rooms: bool
+
+
 class TermDetails(NamedTuple):
     """A term's dates and rooms, the names of the sections that already share a request, and the cluster's time zone."""
 
@@ -31,8 +40,8 @@ class TermDetails(NamedTuple):
     catalog: Catalog | None = None
     cross_listed_sections: frozenset[str] = frozenset()
     time_zone: str | None = None
-    divided_sections: frozenset[str] = frozenset()
-    """The names of the sections for whose classes an import made several requests."""
+    listed_bookings: Mapping[tuple[int, str], Sequence[ListedBooking]] = {}
+    """This list's bookings and open denials, by each section's faculty id and name."""
     stores_accounts: bool = True
     """Whether the log's format level allows instructors' accounts."""
     booked_parts: Mapping[tuple[int, str], Sequence[BookedPart]] = {}
@@ -55,7 +64,6 @@ class TermDetails(NamedTuple):
 class ListOptions:
     """The arguments of `read_requests`.
 
-    by_room: Keep apart the meetings that a section has in different rooms.
     roles: As in `find_table`.
     earlier_tables: The `identifying_roles` of the tables with which its rows may have been booked.
     stated_fields: What the list states through meanings that it no longer has. See `ImportedRequest.stated`.

@@ -35,9 +35,9 @@ class RequestImport:
     `unknown_faculties` counts how often each unknown faculty is named. `combined_listings` are the cross-listed
     sections that are one request in `requests`; `combinable_listings` are still separate. `clashes` has the transaction
     ids of those combinable requests whose sections seem to be double-booked instead. `room_choices` maps transaction
-    ids to the term's rooms that the rows name. If a section's rows name different ones, `read_by_room` reads the file
-    again with a request for each room. `unknown_rooms` has the named rooms that the term lacks, and `keeps_rooms` says
-    whether the sections are to keep their named rooms.
+    ids to the term's rooms that the rows name. If there are any, `read_by_room` reads the file again with a request for
+    each room of a section; a file that was read in that way has `read_as_booked` instead. `unknown_rooms` has the
+    named rooms that the term lacks, and `keeps_rooms` says whether the user keeps rooms, even if no row names one.
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
@@ -58,6 +58,7 @@ class RequestImport:
     combinable_listings: Sequence[CrossListing] = ()
     room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
     read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
+    read_as_booked: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
     unknown_rooms: Mapping[str, Sequence[str]] = field(default_factory=dict)
     keeps_rooms: bool = False
     clashes: frozenset[str] = frozenset()
@@ -94,6 +95,12 @@ class RequestImport:
             group for group in self.combinable_listings if (group.request.transaction_id in self.clashes) == clashing
         ]
 
+    def without_named_rooms(self) -> RequestImport:
+        """Return the import in which only the sections that were booked by room are divided by room."""
+        if self.read_as_booked is None:
+            return self
+        return replace(self.read_as_booked(), answer_notes=self.answer_notes, answers_to_save=self.answers_to_save)
+
     def with_named_rooms(self) -> RequestImport:
         """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.
 
@@ -106,11 +113,10 @@ class RequestImport:
                 for _, request in self.combined_listings
                 for name in listed_section_names(request.program, request.fit)
             }
-            combines_all = bool(names) and not self.combinable_listings
             groups = [
                 group
                 for group in by_room.combinable_listings
-                if combines_all or names & listed_section_names(group.request.program, group.request.fit)
+                if names & listed_section_names(group.request.program, group.request.fit)
             ]
             return by_room.with_combined_sections(groups).with_named_rooms()
 

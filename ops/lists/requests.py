@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -12,7 +13,7 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from ops.lists.advice import with_checked_sheet_advice
-from ops.lists.courses.booked_parts import divide_like_bookings
+from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.cross_listing import (
     SectionGroup,
     build_combined_request,
@@ -25,7 +26,7 @@ from ops.lists.courses.overlapping_rows import merge_overlaps
 from ops.lists.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
 from ops.lists.courses.section_dates import RowSchedule, with_exact_dates
-from ops.lists.courses.sections import ImportedSection, SkippedRow, read_sections
+from ops.lists.courses.sections import ImportedSection, SkippedRow, merge_rows, read_sections
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from ops.lists.list_options import ListOptions
@@ -59,7 +60,7 @@ from ops.lists.values.meanings import Answers
 from ops.lists.values.summary import ColumnTable, summarize_columns
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requested_dates import week_numbering_calendar
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
@@ -80,6 +81,7 @@ def read_requests(
     first_day: date | None = None,
     details: TermDetails | None = None,
     cross_listing: bool = True,
+    by_room: bool = False,
     duration: int | None = None,
     answers: Answers | None = None,
     saved_answers: Sequence[ImportAnswersSaved] | None = None,
@@ -96,6 +98,7 @@ def read_requests(
     first_day: The first day of the term, needed to convert dates to term weeks if it has no calendar.
     details: What is known about the term. Cross-listed sections that already share a request are combined again.
     cross_listing: Whether to look for cross-listed sections.
+    by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
     answers: What the user says that columns and values mean.
     saved_answers: The answers of earlier imports, or None if the log cannot keep any.
@@ -108,7 +111,7 @@ def read_requests(
             raise InvalidImportFile(Diagnostic("other_first_day", (str(first_day), str(details.calendar.first))))
         first_day = details.calendar.first
     options = ListOptions(
-        term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing
+        term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing, by_room
     )
     source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
     read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
@@ -182,11 +185,11 @@ def _read_source(
     errors = [*result.problems, *result.row_errors]
     columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
     result = replace(result, column_table=ColumnTable.of(columns, source, table.sheets))
-    if result.room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
-        read_by_room = cache(partial(_read_source, source, replace(options, by_room=True), previous_rooms))
-        if not names.isdisjoint(options.details.divided_sections):  # an earlier import kept their rooms
-            return read_by_room()
-        result = replace(result, read_by_room=read_by_room)
+    if result.room_choices:
+        read_again = cache(partial(_read_source, source, replace(options, by_room=not options.by_room), previous_rooms))
+        result = (
+            replace(result, read_as_booked=read_again) if options.by_room else replace(result, read_by_room=read_again)
+        )
     if not has_hours or not options.cross_listing:
         return result
     if options.columns and not (table.extra_column_indexes(CROSS_LISTING) or table.extra_column_indexes(ROOM)):
@@ -263,9 +266,12 @@ def _parse_sections(
     row_parser.notes.extend(times_parser.import_notes())
     row_parser.notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
     row_parser.notes.extend(unused_days(table, times_parser))
-    divide = partial(divide_like_bookings, parts=options.details.booked_parts, stated=builder.column_fields)
-    rooms_of = builder.named_rooms if options.by_room else None
-    read = partial(read_sections, apart=options.apart, rooms_of=rooms_of, divide=divide)
+
+    def divide(parsed_rows: list[ImportedSection], options: ListOptions = options) -> list[ImportedSection]:
+        parsed_rows = divide_like_bookings(parsed_rows, options.details.booked_parts, builder.column_fields)
+        return divide_by_room(parsed_rows, builder.named_rooms, options)
+
+    read = partial(read_sections, apart=options.apart, divide=divide)
     sections, left_out = read(table, rows, times_parser, weeks_parser, row_parser)
     if not sections:
         _refuse_missing_column(table, left_out)
@@ -279,6 +285,8 @@ def _parse_sections(
         if table.released_fields:
             released_table = table_of_older_releases(table)
             released_times = RowTimesParser(released_table, first_day, options.duration, calendar)
+        if not _has_section_in_several_rooms(sections, builder):  # those releases did not divide such a list
+            read = partial(read, divide=partial(divide, options=replace(options, by_room=False)))
         released_sections, _ = read(released_table, released_rows, released_times, weeks_parser, parser)
         sections = with_older_release_ids(sections, released_sections, builder)
     term_start = str(first_day or "") if calendar is None else ""
@@ -307,13 +315,11 @@ def _parse_sections(
     return dated_sections, left_out
 
 
-def _sections_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> set[str]:
-    """Return the names of the sections whose rows name different rooms."""
-    return {
-        section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
-        for section in sections
-        if section.rows[1:] and len({builder.named_rooms([row]) for row in section.rows}) > 1
-    }
+def _has_section_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> bool:
+    """Return whether rows that name different rooms make one request unless they are divided by room."""
+    counts = Counter(section.key for section in sections)
+    parts = [section._replace(rooms=()) for section in sections if section.rows[1:] or counts[section.key] > 1]
+    return any(len({builder.named_rooms([row]) for row in section.rows}) > 1 for section in merge_rows(parts))
 
 
 def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:

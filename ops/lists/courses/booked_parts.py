@@ -1,35 +1,73 @@
-"""Keep a section's rows apart as its bookings are, if the list lacks the column that divided them.
-
-A lecture and a lab would otherwise become one request as soon as a list does not say which is which.
-"""
+"""Keep a section's rows apart as its bookings are."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
 
-from ops.lists.courses.sections import ImportedSection
-from ops.lists.list_options import BookedPart
+from ops.lists.courses.sections import ImportedSection, merge_rows
+from ops.lists.files.tables import Row
+from ops.lists.list_options import BookedPart, ListedBooking, ListOptions
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requirements import ANY, section_name
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.unstated_fields import WITHDRAWN
 
 
 def divide_like_bookings(
     rows: list[ImportedSection], parts: Mapping[tuple[int, str], Sequence[BookedPart]], stated: Collection[str]
 ) -> list[ImportedSection]:
-    """Give each row of a section with several bookings the values of its own booking that are not `stated`."""
-    positions_by_section = defaultdict[tuple[int, str], list[int]](list)
-    for position, row in enumerate(rows if parts else ()):
-        faculty_id, program, _, _, requirements = row.parsed_row
-        if (section := (faculty_id, section_name(program, (requirements or ANY).group))) in parts:
-            positions_by_section[section].append(position)
-    for section, positions in positions_by_section.items():
-        times = [Times.of((rows[position].parsed_row.requirements or ANY).hours) for position in positions]
+    """Give each row of a section with several bookings the values of its own booking that are not `stated`.
+
+    A lecture and a lab would otherwise become one request as soon as a list does not say which is which.
+    """
+    for section, positions in _positions_by_section(rows, parts).items():
+        times = [Times.of(rows[position].requirements.hours) for position in positions]
         for position, part in zip(positions, _match_parts(times, parts[section]), strict=True):
             values = (value for name, value in part.values if name not in stated and WITHDRAWN + name not in stated)
             rows[position] = rows[position]._replace(kept_values=tuple(values))
     return rows
+
+
+def divide_by_room(
+    rows: list[ImportedSection], rooms_of: Callable[[Sequence[Row]], Sequence[str]], options: ListOptions
+) -> list[ImportedSection]:
+    """Give the rows their named rooms: all rows with `by_room`, and otherwise those of sections booked by room."""
+    if options.by_room:
+        return [row._replace(rooms=rooms_of(row.rows)) for row in rows]
+    bookings = options.details.listed_bookings
+    for section, positions in _positions_by_section(rows, bookings).items():
+        whole = [rows[position] for position in positions]
+        if len(whole) == 1:
+            continue
+        divided = [row._replace(rooms=rooms_of(row.rows)) for row in whole]
+        if len({row.rooms for row in divided}) > 1 and _is_booked_by_room(whole, divided, bookings[section]):
+            for position, row in zip(positions, divided, strict=True):
+                rows[position] = row
+    return rows
+
+
+def _is_booked_by_room(
+    whole_rows: Sequence[ImportedSection], divided_rows: Sequence[ImportedSection], bookings: Sequence[ListedBooking]
+) -> bool:
+    whole, divided = ([part.requirements for part in merge_rows(rows)] for rows in (whole_rows, divided_rows))
+    # A section's exams or labs may come from another file with the same list name, but with other options.
+    kinds = set(map(is_short_event, (*whole, *divided)))
+    bookings = [booking for booking in bookings if booking.is_short_event in kinds]
+    if Counter(part.hours for part in divided) == Counter(booking.hours for booking in bookings):
+        return True  # releases up to 0.7.0 also divided sections without recording a room
+    if {part.hours for part in whole} <= {booking.hours for booking in bookings if not booking.has_kept_rooms}:
+        return False
+    return any(booking.has_kept_rooms for booking in bookings)
+
+
+def _positions_by_section(
+    rows: Sequence[ImportedSection], sections: Collection[tuple[int, str]]
+) -> Mapping[tuple[int, str], Sequence[int]]:
+    positions = defaultdict[tuple[int, str], list[int]](list)
+    for position, row in enumerate(rows if sections else ()):
+        if (section := row.key) in sections:
+            positions[section].append(position)
+    return positions
 
 
 def _match_parts(row_times: Sequence[Times], parts: Sequence[BookedPart]) -> list[BookedPart]:

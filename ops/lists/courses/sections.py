@@ -41,7 +41,7 @@ from projections.rooms.domain.meeting_times import (
     sorted_hours,
 )
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 
 _NO_ROOM: Final = ("tba", "tbd", "arr", "online", "virtual", "por asignar", "sin asignar")
 
@@ -68,6 +68,15 @@ class ImportedSection(NamedTuple):
     @property
     def first_row(self) -> Row:
         return self.rows[0]
+
+    @property
+    def requirements(self) -> Requirements:
+        return self.parsed_row.requirements or ANY
+
+    @property
+    def key(self) -> tuple[int, str]:
+        """The section's faculty id and name."""
+        return self.parsed_row.faculty_id, section_name(self.parsed_row.program, self.requirements.group)
 
 
 class SkippedRow(NamedTuple):
@@ -113,14 +122,12 @@ def read_sections(
     row_parser: RequestRowParser,
     *,
     apart: bool,
-    rooms_of: Callable[[Sequence[Row]], Sequence[str]] | None,
     divide: Callable[[list[ImportedSection]], list[ImportedSection]],
 ) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
     """Return the section requests that some rows of a table make, and the excluded rows.
 
     If one row of a section is invalid or ambiguous, the whole section is excluded. With `apart`, the meetings of a
-    section are neither merged nor excluded together. With `rooms_of`, only meetings in the same rooms are merged.
-    `divide` marks the rows that must stay apart because their bookings do.
+    section are neither merged nor excluded together. `divide` marks the rows that must stay apart.
     """
     sections, left_out = list[ImportedSection](), list[SkippedRow]()
     for rows in [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser):
@@ -144,8 +151,7 @@ def read_sections(
             fit = parsed_row.requirements or ANY
             requirements = Requirements(fit.seats, fit.needs, fit.wishes, schedule[0], group, schedule[1])
             parsed_row = parsed_row._replace(requirements=requirements)
-            rooms = () if rooms_of is None else rooms_of(rows)
-            sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN), rooms))
+            sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN)))
             # A section such as `1-2` that became a date would request a second room. It may also be a real name.
             row_parser.notes.extend(table.damaged_cells(row, GROUP))
             if duplicates := rows[1:]:
@@ -277,6 +283,11 @@ def values_without_times(section: ImportedSection) -> tuple[object, ...]:
     fit = section.parsed_row.requirements or ANY
     request = section.parsed_row._replace(requirements=None)
     return request, fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms, section.kept_values
+
+
+def merge_rows(rows: Iterable[ImportedSection]) -> list[ImportedSection]:
+    """Return the requests that some rows would make, without adding notes."""
+    return _merge_meetings(_merge_weeks(rows), Diagnostics())
 
 
 def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:

@@ -165,14 +165,14 @@ def with_new_names(
     former_keys: Mapping[SourceRow, Sequence[tuple[int, str]]],
 ) -> TermDetails:
     """Return a term's details such that renamed sections are combined and divided as their bookings are."""
-    combined, divided, parts = {*details.cross_listed_sections}, {*details.divided_sections}, {**details.booked_parts}
+    combined, listed, parts = {*details.cross_listed_sections}, {**details.listed_bookings}, {**details.booked_parts}
     for row in table.rows:
         name = section_name(parser.program(row), table.cell(row, GROUP))
         for faculty_id, former_name in former_keys.get(table.source_rows(row)[0], ()):
-            for names in (combined, divided):
-                if former_name in names:
-                    names.add(name)
+            if former_name in combined:
+                combined.add(name)
+            if (faculty_id, former_name) in listed:
+                listed.setdefault((faculty_id, name), listed[faculty_id, former_name])
             if (faculty_id, former_name) in parts:
                 parts.setdefault((faculty_id, name), parts[faculty_id, former_name])
-    details = details._replace(cross_listed_sections=frozenset(combined), divided_sections=frozenset(divided))
-    return details._replace(booked_parts=parts)
+    return details._replace(cross_listed_sections=frozenset(combined), listed_bookings=listed, booked_parts=parts)

@@ -224,10 +224,10 @@ class ListImport:
 
 
 def with_list_choices(parsed_file: RequestImport, *, cross_listed: bool, keep_rooms: bool) -> RequestImport:
-    """Combine all cross-listed sections and keep the named rooms, if requested."""
-    if cross_listed:
-        parsed_file = parsed_file.with_combined_sections(parsed_file.combinable_listings)
-    return parsed_file.with_named_rooms() if keep_rooms else parsed_file
+    """Keep the named rooms and then combine all cross-listed sections, if requested."""
+    if keep_rooms:
+        parsed_file = parsed_file.with_named_rooms()
+    return parsed_file.with_combined_sections(parsed_file.combinable_listings) if cross_listed else parsed_file
 
 
 def find_file_error(parsed_file: RequestImport, *, is_unattended: bool) -> str | None:

@@ -38,7 +38,7 @@ class ListReader(NamedTuple):
 
     @staticmethod
     def for_term(
-        history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str = ""
+        history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str | None = ""
     ) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
         level = 0 if history is None else history.directory.format_level
@@ -54,6 +54,7 @@ class ListReader(NamedTuple):
         answers: Answers | None = None,
         *,
         cross_listing: bool = True,
+        by_room: bool = False,
     ) -> RequestImport:
         """Read a file. Raises InvalidImportFile."""
         return read_requests(
@@ -66,5 +67,6 @@ class ListReader(NamedTuple):
             keeps_titles=self.keeps_titles,
             keeps_tables=self.keeps_tables,
             cross_listing=cross_listing,
+            by_room=by_room,
             **options._asdict(),
         )

@@ -51,11 +51,13 @@ class TermRequests:
     def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
         query = PlacementQuery(history, term)
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
-        reader = ListReader.for_term(history, None, term)
+        reader = ListReader.for_term(history, None, term, list_name=None)
         # Rows that name no faculty must also be divided as their bookings are.
         parts = {**reader.details.booked_parts}
         parts |= {(ANY_FACULTY, name): bookings for (_, name), bookings in parts.items()}
-        self.reader = reader._replace(details=reader.details._replace(booked_parts=parts))
+        listed = {**reader.details.listed_bookings}
+        listed |= {(ANY_FACULTY, name): bookings for (_, name), bookings in listed.items()}
+        self.reader = reader._replace(details=reader.details._replace(booked_parts=parts, listed_bookings=listed))
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
         for booking in history.bookings(term):
             requirements, section = booking.requirements, query.section(booking.number)

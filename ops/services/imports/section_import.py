@@ -133,7 +133,7 @@ def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections
     try:
         options = ReadOptions(sections.faculty, sheets=sections.sheets)
         source = read_candidate_tables(sections.file or b"", charset=sections.charset)
-        parsed_file = reader.read(source, config.faculty_names(), options)
+        parsed_file = reader.read(source, config.faculty_names(), options, by_room=sections.keep_rooms)
         parsed_file = with_list_choices(parsed_file, cross_listed=sections.cross_listed, keep_rooms=sections.keep_rooms)
     except InvalidImportFile as cause:
         remedy = "give a faculty" if cause.diagnostic.code == "no_faculty" else "check the file with aulario import"

@@ -168,7 +168,9 @@ def parse_section_list(
         for index, row in enumerate(rows)
         if index not in request_of
     ]
-    return ParsedList(replace(parsed_file, requests=requests, skipped_rows=left_out), request_of, notes)
+    keeps_rooms = any(row.room is not None for row in rows)
+    parsed_file = replace(parsed_file, requests=requests, skipped_rows=left_out, keeps_rooms=keeps_rooms)
+    return ParsedList(parsed_file, request_of, notes)
 
 
 def _fields_used_in_list(rows: Sequence[Section]) -> Iterator[str]:

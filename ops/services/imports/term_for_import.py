@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from itertools import chain, starmap
 from typing import Final, TypeVar
 
@@ -13,7 +13,7 @@ from nodes.rooms.wire.messages import Receipt
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
-from ops.lists.list_options import BookedPart, TermDetails
+from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.continuation import continuable_imports
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
@@ -36,9 +36,12 @@ RoomRequest = TypeVar("RoomRequest", ProgramRequest, Reserve)
 
 
 def term_details(
-    history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str = ""
+    history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str | None = ""
 ) -> TermDetails:
-    """Return a term's details from the log or, if it is not open or there is no log, from the configuration."""
+    """Return a term's details from the log or, if it is not open or there is no log, from the configuration.
+
+    If `list_name` is None, the list is unknown, and `listed_bookings` has the bookings of all lists.
+    """
     if history is None or term not in history.terms:
         assert config is not None
         format_level = config.logged.format_level if history is None else history.directory.format_level
@@ -50,7 +53,7 @@ def term_details(
             stores_assignments=format_level >= SETTINGS_LEVEL,
             account_domains=university_domains(config),
         )
-    cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
+    cross_listed, listed_bookings = set[str](), defaultdict[tuple[int, str], list[ListedBooking]](list)
     origins = defaultdict[tuple[int, str], list[tuple[Booking, Origin]]](list)
     timed_programs, sections = set[tuple[int, str]](), set[tuple[int, str]]()
     listed_sections = set[tuple[int, str]]()
@@ -66,7 +69,7 @@ def term_details(
         if _release_or_dismissal_reason(booking) == ROW_MISSING:  # it only keeps a returning lab apart from its lecture
             continue
         listed_sections.update((booking.faculty_id, name) for name in names)
-        if origin and origin.list_name == list_name:
+        if origin and origin.list_name == (list_name or ""):
             booked_lists.add((booking.faculty_id, is_short_event(origin.times) and not origin.is_beside_classes))
         if origin and requirements.hours:
             timed_programs.add((booking.faculty_id, booking.sent_program))
@@ -74,12 +77,12 @@ def term_details(
                 timed_programs.add((booking.faculty_id, origin.name.removesuffix(f" {requirements.group}")))
         if names[1:]:
             cross_listed.update(names)
-        if origin and not is_short_event(requirements):
-            # A section's lab, or its tutorial in another list, is no part of the same classes.
-            owner = booking.faculty_id, origin.list_name, booking.parameters.classrooms > 0
-            series_counts.update((name, *owner) for name in names)
+        if origin and list_name in (None, origin.list_name):
+            listed = ListedBooking(origin.times.hours, is_short_event(origin.times), has_kept_rooms=bool(origin.room))
+            faculty_ids = [faculty_id for faculty_id, _ in origin.members] or [booking.faculty_id]
+            for section in zip(faculty_ids, names, strict=False):
+                listed_bookings[section].append(listed)
     parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
-    divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
     stores_accounts = history.directory.format_level >= POSITIONS_LEVEL
     stores_assignments = history.directory.format_level >= SETTINGS_LEVEL
@@ -88,7 +91,7 @@ def term_details(
         catalog,
         frozenset(cross_listed),
         configured_zone(),
-        divided,
+        dict(listed_bookings),
         stores_accounts,
         parts,
         stores_assignments,

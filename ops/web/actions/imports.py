@@ -5,13 +5,14 @@ from __future__ import annotations
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
 
 from ops.errors import OperationError
 from ops.lists.requests import RequestImport
+from ops.lists.tables.columns import ROOM
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.import_preview import PlanningProgress
 from ops.services.imports.list_import import ListImport
@@ -89,11 +90,18 @@ class ImportJob(ListImport):
         """Whether the file names rooms that could be kept, or has sections that could be combined."""
         return bool(self.file_as_read.named_room_count or self.file_as_read.combinable_listings)
 
+    def file_with_room_choice(self, choices: FileChoices) -> RequestImport:
+        """Return the file with or without its named rooms. The first change of that choice reads the file again."""
+        file = self.file_as_read
+        if not choices.keeps_rooms or all(column.field != ROOM for column in file.columns):
+            return file.without_named_rooms()
+        # If the term has none of the rooms, the page offers no choice, so a note on every row could not be turned off.
+        return file.with_named_rooms() if file.named_room_count else replace(file, keeps_rooms=True, unknown_rooms={})
+
     def apply_file_choices(self) -> None:
         """Apply the user's choices to the file as it was read. Refresh the preview afterwards."""
-        file, choices, old_rows = self.file_as_read, self.file_choices, _row_keys(self.parsed_file)
-        if choices.keeps_rooms and file.named_room_count:
-            file = file.with_named_rooms()
+        choices, old_rows = self.file_choices, _row_keys(self.parsed_file)
+        file = self.file_with_room_choice(choices)
         groups = file.combinable_groups(clashing=False) if choices.combines_sections else []
         if choices.combines_clashes:
             groups += file.combinable_groups(clashing=True)

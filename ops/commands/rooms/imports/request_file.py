@@ -201,7 +201,9 @@ def _read_request_file(
     answers = Answers(options.meanings, options.keep_columns, options.forget_answers, options.roles)
 
     def read(source: DecodedFile, faculties: Mapping[int, str], **other_options: Any) -> RequestImport:
-        return reader.read(source, faculties, read_options._replace(**other_options), answers)
+        return reader.read(
+            source, faculties, read_options._replace(**other_options), answers, by_room=options.keep_rooms
+        )
 
     parsed_file = read_import_file(file, partial(new_faculties.read, read), ROLES, ask=not options.yes)
     return with_list_choices(parsed_file, cross_listed=options.cross_listed, keep_rooms=options.keep_rooms)

@@ -34,7 +34,7 @@ from ops.services.imports.term_for_import import sections_corrected_since_previe
 from ops.web.actions.commands import CommandSender, operator_principal, sender_for_user
 from ops.web.actions.followed_log import FollowedLog
 from ops.web.actions.import_archive import FileStore, ImportFile
-from ops.web.actions.imports import FileChoices, ImportJob, actor_of
+from ops.web.actions.imports import PRESELECTED_CHOICES, FileChoices, ImportJob, actor_of
 from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
@@ -143,7 +143,9 @@ class _ImportPages:
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
         reader = ListReader.for_term(self._follower.history, self._config, term, list_name)
         options = ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes)
-        read = partial(reader.read, file.data, options=options, answers=file.answers)
+        earlier = self._uploads.get(str(fields.get("anterior")))
+        choices = earlier.file_choices if earlier else PRESELECTED_CHOICES
+        read = partial(reader.read, file.data, options=options, answers=file.answers, by_room=choices.keeps_rooms)
         answer_error = None
         try:
             try:
@@ -277,6 +279,9 @@ class _ImportPages:
         if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
         fields = await read_form(request)
+        choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
+        if choices.keeps_rooms != job.file_choices.keeps_rooms:  # a second reading must not block the event loop
+            await run_in_threadpool(job.file_with_room_choice, choices)
         await job.wait_for_preview()
         if (
             job.planning_progress is not None
