@@ -12,6 +12,7 @@ from ops.lists.courses.details import DetailsReader
 from ops.lists.courses.enrollments import Enrollments
 from ops.lists.courses.extra_columns import extra_field_for_title
 from ops.lists.courses.named_rooms import RoomFinder
+from ops.lists.courses.roomless_rows import means_no_time
 from ops.lists.courses.sections import is_room_name
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
@@ -22,6 +23,7 @@ from ops.lists.request_rows import (
     CRN,
     CROSS_LISTING,
     GROUP,
+    INSTRUCTOR,
     LABS,
     NEEDS,
     PREFERENCES,
@@ -29,6 +31,7 @@ from ops.lists.request_rows import (
     ParsedRequestRow,
     RequestRowParser,
 )
+from ops.lists.tables.cells import words_in
 from ops.lists.tables.columns import BUILDING, LABELS, ROOM, SEATS, cache_by_cells, cell_at
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
@@ -143,6 +146,28 @@ class RequestBuilder:
         return (
             self._room_finder.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
         )
+
+    def room_keys(self, rows: Sequence[Row]) -> frozenset[str]:
+        """Return a key for each room that the rows name, whether or not the term has it."""
+        keys = set[str]()
+        for row in rows:
+            if given := self._options.rooms_and_instructors:
+                keys.update(room.id for room in self._room_finder.rooms_in(given[row.line][0]))
+            elif rooms := self.named_rooms([row]):
+                keys.update(rooms)
+            elif not means_no_time(name := self._unknown_room(row)):  # such as `TBA` or `Zoom`
+                keys.add("".join(words_in(name)))
+        return frozenset(keys)
+
+    def instructor_cells(self, rows: Sequence[Row]) -> tuple[list[str], list[str]]:
+        """Return the rows' cells with instructors' names, and those with their accounts."""
+        names, accounts = (
+            [cell_at(row, index) for index in self._table.extra_column_indexes(role) for row in rows]
+            for role in (INSTRUCTOR, ACCOUNTS)
+        )
+        if given := self._options.rooms_and_instructors:
+            names = [given[row.line][1] for row in rows]
+        return names, accounts
 
     def unknown_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the rooms that the rows name, but that the term lacks."""

@@ -20,9 +20,11 @@ from ops.lists.courses.cross_listing import (
     find_cross_listed_groups,
     find_new_groups_by_titles,
     is_clash,
+    separate_parallel_groups,
 )
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.overlapping_rows import merge_overlaps
+from ops.lists.courses.parallel_classes import separate_parallel_classes
 from ops.lists.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
 from ops.lists.courses.section_dates import RowSchedule, with_exact_dates
@@ -82,6 +84,7 @@ def read_requests(
     details: TermDetails | None = None,
     cross_listing: bool = True,
     by_room: bool = False,
+    rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None,
     duration: int | None = None,
     answers: Answers | None = None,
     saved_answers: Sequence[ImportAnswersSaved] | None = None,
@@ -99,6 +102,7 @@ def read_requests(
     details: What is known about the term. Cross-listed sections that already share a request are combined again.
     cross_listing: Whether to look for cross-listed sections.
     by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
+    rooms_and_instructors: By line, for a table without such columns. They only tell parallel classes apart.
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
     answers: What the user says that columns and values mean.
     saved_answers: The answers of earlier imports, or None if the log cannot keep any.
@@ -113,6 +117,7 @@ def read_requests(
     options = ListOptions(
         term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing, by_room
     )
+    options = replace(options, rooms_and_instructors=rooms_and_instructors)
     source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
     read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
     return read_with_answers(
@@ -294,11 +299,15 @@ def _parse_sections(
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
     weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
     parse_schedule = partial(_parse_row_schedule, times_parser=times_parser, weeks_parser=weeks_parser)
-    schedule_of = cache_by_cells([*times_parser.indexes, *table.column_indexes(WEEKS)], parse_schedule)
+    cached_schedule = cache_by_cells([*times_parser.indexes, *table.column_indexes(WEEKS)], parse_schedule)
+
+    def schedule_of(row: Row) -> RowSchedule:
+        return parse_schedule(row) if row.meaning.week_limits else cached_schedule(row)
+
     dated_sections = []
-    for section in sections:
+    for section in separate_parallel_classes(sections, builder, schedule_of, times_parser, row_parser.notes):
         requirements = section.parsed_row.requirements or ANY
-        schedules = tuple(parse_schedule(row) if row.meaning.week_limits else schedule_of(row) for row in section.rows)
+        schedules = tuple(map(schedule_of, section.rows))
         has_term_start = term_start and any(map(times_parser.dates, section.rows))
         times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
         times, is_exact = exact_dates(times, schedules)
@@ -356,7 +365,7 @@ def _apply_cross_listings(
     """Offer to combine each group, and combine those whose sections already share a request in the term."""
     combinable, combined, room_choices = [], [], dict(result.room_choices)
     clashes = set()
-    for group in groups:
+    for group in separate_parallel_groups(groups, sections, builder.room_keys):
         members = [result.requests[index] for index in group.members]
         students = sum(builder.enrollments.enrolled_count(sections[index].rows) for index in group.members)
         request = build_combined_request(members, students, group.capacity, builder.ids)

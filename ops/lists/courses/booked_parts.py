@@ -40,7 +40,8 @@ def divide_by_room(
         if len(whole) == 1:
             continue
         divided = [row._replace(rooms=rooms_of(row.rows)) for row in whole]
-        if len({row.rooms for row in divided}) > 1 and _is_booked_by_room(whole, divided, bookings[section]):
+        has_several_rooms = len({row.rooms for row in divided}) > 1 or len(divided[0].rooms) > 1
+        if has_several_rooms and _is_booked_by_room(whole, divided, bookings[section]):
             for position, row in zip(positions, divided, strict=True):
                 rows[position] = row
     return rows
@@ -53,7 +54,8 @@ def _is_booked_by_room(
     # A section's exams or labs may come from another file with the same list name, but with other options.
     kinds = set(map(is_short_event, (*whole, *divided)))
     bookings = [booking for booking in bookings if booking.is_short_event in kinds]
-    if Counter(part.hours for part in divided) == Counter(booking.hours for booking in bookings):
+    booked_hours = Counter(booking.hours for booking in bookings)
+    if len(divided) > len(whole) and Counter(part.hours for part in divided) == booked_hours:
         return True  # releases up to 0.7.0 also divided sections without recording a room
     if {part.hours for part in whole} <= {booking.hours for booking in bookings if not booking.has_kept_rooms}:
         return False

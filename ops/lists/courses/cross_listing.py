@@ -6,7 +6,7 @@ Sections with the same meeting times are cross-listed if a column says so, or if
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
 from operator import attrgetter
@@ -87,6 +87,23 @@ def find_new_groups_by_titles(
     keys = [(section.parsed_row.faculty_id, _section_name(section)) for section in sections]
     groups = find_cross_listed_groups(titled, sections, term, room_finder)
     return [group for group in groups if any(keys[index] not in term.listed_sections for index in group.members)]
+
+
+def separate_parallel_groups(
+    groups: Iterable[SectionGroup],
+    sections: Sequence[ImportedSection],
+    rooms_of: Callable[[Sequence[Row]], frozenset[str]],
+) -> Iterator[SectionGroup]:
+    """Divide the groups in which a shared code links parallel classes. Each class stays with those in its room."""
+    for group in groups:
+        parallel_rooms = {rooms_of(sections[index].rows) for index in group.members if sections[index].is_parallel}
+        members_by_rooms = defaultdict[object, list[int]](list)
+        for index in group.members:
+            rooms = rooms_of(sections[index].rows)
+            members_by_rooms[rooms if rooms in parallel_rooms else None].append(index)
+        for members in members_by_rooms.values():
+            if len({_section_name(sections[index]) for index in members}) > 1:
+                yield group._replace(members=members)
 
 
 def _section_name(section: ImportedSection) -> str:

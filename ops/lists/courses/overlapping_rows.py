@@ -59,7 +59,7 @@ def _sections_overlap(first: ImportedSection, second: ImportedSection) -> bool:
 def _merge(first: ImportedSection, second: ImportedSection) -> ImportedSection | None:
     """Return one section with the meetings of both, or None if one request cannot hold them."""
     one, other = first.parsed_row.requirements or ANY, second.parsed_row.requirements or ANY
-    hours = _union(one.hours, other.hours)
+    hours = join_hours(one.hours, other.hours)
     if not are_valid_hours(hours) or not are_similar_weeks(one.weeks, other.weeks):
         return None
     parsed_row = first.parsed_row._replace(requirements=one._replace(hours=hours, weeks=one.weeks | other.weeks))
@@ -68,7 +68,7 @@ def _merge(first: ImportedSection, second: ImportedSection) -> ImportedSection |
     )
 
 
-def _union(one: Hours, other: Hours) -> Hours:
+def join_hours(one: Hours, other: Hours) -> Hours:
     """Return the meetings of both, with those that overlap joined. Consecutive meetings stay separate."""
     joined: list[tuple[int, int]] = []
     for start, end in sorted(chain(meetings(one), meetings(other))):

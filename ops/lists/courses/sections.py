@@ -55,6 +55,7 @@ class ImportedSection(NamedTuple):
     rooms: The rooms that its rows name, if rows in different rooms are kept apart.
     transaction_id: The id that earlier releases derived from its rows, or "" if they read them in the same way.
     kept_values: The values of its booking that the list does not state, if the section has bookings with others.
+    is_parallel: Whether it was separated from an earlier class of its section that meets at the same time.
     """
 
     rows: tuple[Row, ...]
@@ -64,6 +65,7 @@ class ImportedSection(NamedTuple):
     rooms: Sequence[str] = ()
     transaction_id: str = ""
     kept_values: tuple[object, ...] = ()
+    is_parallel: bool = False
 
     @property
     def first_row(self) -> Row:

@@ -63,6 +63,10 @@ SENTENCES: Final[Mapping[str, str]] = {
                    "contains the separator",
     "weekly_row": "no date, unlike other rows: booked for every week",
     "parallel_rows": "overlaps another row of its section, which therefore gets two rooms at once",
+    "room_differs": (
+        "same time as another row of its section, but another room: only one room is booked. "
+        "For parallel classes, name different instructors or sections"
+    ),
     "many_dates": "more than two dates: booked for every week from the first to the last",
     "offset_ignored": "UTC offsets are ignored and times are read as written, because no time_zone is configured",
     # Notes
@@ -201,7 +205,7 @@ WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
-    "parallel_rows", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
+    "parallel_rows", "room_differs", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
     "outside_domain", "unused_column", "kept_skip", "su_is_sunday",
 ))  # fmt: skip
@@ -287,6 +291,15 @@ class Diagnostics:
     def extend(self, diagnostics: Iterable[Diagnostic]) -> None:
         for code, message_args, lines, sheet in diagnostics:
             self._lines_by_message.setdefault((code, message_args, sheet), []).extend(lines)
+
+    def discard(self, codes: Sequence[str], rows: Sequence[RowLocation]) -> None:
+        """Remove some rows from the diagnostics with these codes."""
+        positions = {(row.sheet, row.line) for row in rows}
+        for (code, message_args, sheet), lines in list(self._lines_by_message.items()):
+            if code in codes:
+                lines[:] = [line for line in lines if (sheet, line) not in positions]
+                if not lines:
+                    del self._lines_by_message[code, message_args, sheet]
 
     def all(self) -> Sequence[Diagnostic]:
         """Return all diagnostics in the order in which they were first added."""

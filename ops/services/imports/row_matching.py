@@ -132,7 +132,7 @@ class TermRequests:
                     matched_keys.add((name, request.number))
 
         exact_tests = _was_imported_from_row, _is_identical, _has_same_values, _has_same_times
-        for test in (*exact_tests, self._has_kept_dates, self._is_rescheduled):
+        for test in (_has_same_named_room, _has_same_details, *exact_tests, self._has_kept_dates, self._is_rescheduled):
             assign_matches(test, confirmed=True)
         for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
             assign_matches(test, confirmed=False)
@@ -189,6 +189,20 @@ def _was_imported_from_row(row: ImportedRequest, request: TermRequest) -> bool:
     values = Origin.of(row.fit or ANY)
     is_same_demand = (values.seats, values.needs) == (request.origin.seats, request.origin.needs)
     return is_same_demand and _have_same_requested_times(values.times, request.origin.times)
+
+
+def _has_same_named_room(row: ImportedRequest, request: TermRequest) -> bool:
+    if request.origin is None or not row.room or row.room != request.origin.room:
+        return False
+    return _has_same_times(row, request) if request.current.also else _was_imported_from_row(row, request)
+
+
+def _has_same_details(row: ImportedRequest, request: TermRequest) -> bool:
+    """Tell parallel classes apart by their instructors, for a list whose rooms were not kept."""
+    requirements, origin = row.fit or ANY, request.origin
+    if origin is None or not _was_imported_from_row(row, request):
+        return False
+    return Origin.of(requirements).details == origin.details and origin.has_accounts(requirements.accounts)
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:

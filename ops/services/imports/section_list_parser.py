@@ -22,7 +22,7 @@ from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, Inval
 from ops.lists.files.tables import DecodedFile, Row, Table
 from ops.lists.files.workbook import ROWS_MAX
 from ops.lists.request_import import with_first_preference, with_named_room
-from ops.lists.request_rows import CROSS_LISTING, DATES
+from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
 from ops.lists.requests import RequestImport, TermDetails, read_requests
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time
@@ -293,7 +293,13 @@ def _parse_rows_as_table(
         cells += ["; ".join(row.accounts or ())] if has_accounts else []
         table.append(Row(index + 1, [*cells, *days] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])
-    parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
+    # As columns, these would also combine the sections that name the same room.
+    given = {
+        line: (cell_text(row.room), cell_text((row.details or {}).get(INSTRUCTOR))) for line, row in enumerate(rows, 1)
+    }
+    parsed_file = read_requests(
+        source, term, faculties, columns=",".join(columns), details=details, rooms_and_instructors=given
+    )
     return parsed_file.with_combined_sections(parsed_file.combinable_listings)
 
 
