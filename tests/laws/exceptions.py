@@ -367,7 +367,7 @@ def _(case):
     lacks_part = has_parts and {each.time for each in case.change.coming(case.before)} > case.change.wanted_times(
         case.rows
     )
-    return lacks_part or case.partners - case.listed.sections.keys()
+    return lacks_part or case.sections - case.listed.sections.keys()
 
 
 @allows("conflict", "an import does not change a class that is over")
@@ -399,7 +399,9 @@ def _(case):
 
 
 @allows(
-    "named past twice mail effect conflict complete last_list", "a short course counts as an exam", ends_history=True
+    "named past cancelled twice mail effect conflict complete last_list",
+    "a short course counts as an exam",
+    ends_history=True,
 )
 def _(case):
     listed = case.listed.sections if case.listed else {}

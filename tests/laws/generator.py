@@ -37,6 +37,7 @@ WEIGHTS_BY_FEATURE = {
     "offers": {"accept_offer": 5, "undo_offer": 3},
     "exams": {"book_exam": 2, "resize_exam": 3},
     "requests": {"set_rules": 4, "ask": 3, "approve": 12, "reject": 10, "withdraw": 6},
+    "interruptions": {"import_after_crash": 6},
     "calendar": {"add_holiday": 1, "close_term": 8},
 }
 KINDS = ("import_list", *(kind for weights in WEIGHTS_BY_FEATURE.values() for kind in weights))
@@ -68,6 +69,7 @@ class Generator:
         kinds = [kind for kind in self.weights if targets[kind]] if story.rows else ["import_list"]
         [kind] = self.random.choices(kinds, [self.weights[kind] for kind in kinds])
         values = self._list(story) if kind.startswith("import") else self._values(kind, story, targets[kind])
+        values |= {"choice": self.random.randrange(4)} if kind == "import_after_crash" else {}
         names = list(inspect.signature(getattr(UseCases, kind)).parameters)[1:]
         return {"at": story.campus.now, "kind": kind, **{name: values[name] for name in names}}
 

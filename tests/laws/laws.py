@@ -150,6 +150,11 @@ def lists_are_complete(change):
             has_vanished = change.coming(change.before, section) and not change.coming(change.after, section)
             if has_vanished and change.wanted_times(rows):
                 yield Violation(f"{section} is listed, but has neither a room nor a place under Today", section)
+            if change.after_crash is not None:
+                sides = change.before, change.after_crash, change.after
+                before, between, after = ({each.time for each in change.coming(side, section)} for side in sides)
+                if (before & after) - between:
+                    yield Violation(f"{section} lost meetings while its import was interrupted", section)
         for section in sorted(change.story.missing_from(listed)) if "--release-missing" in listed.options else ():
             if change.coming(change.after, section):
                 yield Violation(f"{section} has left the list, but still meets", section)

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager, suppress
+from itertools import count
 from types import SimpleNamespace
+from unittest.mock import patch
 
 from es.machine import Accepted, Refused
 from es.replication.clock_reading import ClockReading
@@ -63,12 +66,15 @@ def serve(driver, peer, payload):
 class MemoryConnection(DirectClient):
     """A client whose calls are answered before `start_calls` returns."""
 
+    before_call = staticmethod(lambda _request: None)
+
     def __init__(self, driver, config, principal, security=None):
         super().__init__(config, principal, security)
         self.driver, self.principal = driver, principal
 
     def start_calls(self, calls):
         for call in calls:
+            self.before_call(call.request)
             payload = pack_single_payload([call.encoded], Encoding.MSGPACK, lone_as_array=True)
             reply = serve(self.driver, self.principal, payload)
             [answer] = wire.decode_any_reply(reply).messages
@@ -81,3 +87,20 @@ class MemoryConnection(DirectClient):
         self.is_closed = True
 
     close = stop
+
+
+class _Crash(BaseException):
+    """Passes through every handler of the product."""
+
+
+@contextmanager
+def crashing_after(call_count):
+    """End the block abruptly once the server has answered this many calls."""
+    numbers = count(1)
+
+    def crash_if_due(_request):
+        if next(numbers) > call_count:
+            raise _Crash
+
+    with patch.object(MemoryConnection, "before_call", staticmethod(crash_if_due)), suppress(_Crash):
+        yield

@@ -23,6 +23,8 @@ def preview_equals_outcome(change):
     action, outcome = change.action, change.outcome
     if action.call or action.words[0] in WITHOUT_PREVIEW or change.kind in ("set_rules", "close_term"):
         return
+    if action.crashes_after:  # the outcome covers only the rest of the import
+        return
     campus = change.campus_before()
     preview = action.run("--dry-run")
     if campus.history.seq >= change.first_seq:

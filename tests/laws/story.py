@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from tests.laws.campus import TERM, Campus
 from tests.laws.course_list import CourseList, times_of_row
+from tests.laws.memory_server import crashing_after
 from tests.laws.timetable import PEOPLE, ROOM, SIZE, TIME, differences, partners_of, read_timetable
 from tests.laws.use_cases import UseCases
 
@@ -144,6 +145,11 @@ class Change:
 
     def run(self):
         campus = self.story.campus.connect()
+        self.after_crash = None
+        if self.action.crashes_after:
+            with crashing_after(self.action.crashes_after):
+                self.action.run()
+            self.after_crash = read_timetable(campus.history)
         self.outcome = self.action.run()
         self.events = [entry.type for batch in campus.driver.batches[self._batch_count :] for entry in batch.entries]
         self.after = read_timetable(campus.history) if self.events else self.before

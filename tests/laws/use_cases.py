@@ -30,6 +30,7 @@ class Action(NamedTuple):
     """A command's `words` or a `call`, which may change the `aspects` of sections from day `first` to `last`.
 
     If it is accepted, `effect` must hold for the list of those sections' meetings on these days that have not ended.
+    With `crashes_after`, a first attempt ends after that many calls to the server.
     """
 
     aspects: dict[str, set[str]]
@@ -39,6 +40,7 @@ class Action(NamedTuple):
     last: date | None = None
     effect: Callable = lambda _meetings: True
     listed: CourseList | None = None
+    crashes_after: int = 0
 
     def run(self, *options):
         if self.call:
@@ -55,6 +57,7 @@ class Action(NamedTuple):
         if self.call:
             return f"python -m tests.laws.calls {shlex.quote(json.dumps(self.call))}"
         file = f"cat > list.csv <<'END'\n{self.listed.text}END\n" if self.listed else ""
+        file += f"# Kill a first attempt after {self.crashes_after} commands.\n" if self.crashes_after else ""
         return file + shlex.join(["aulario", *map(str, self.words)])
 
 
@@ -73,6 +76,9 @@ class UseCases:
     def import_list(self, rows, columns, options):
         listed = CourseList(rows, columns, options)
         return Action(self._named_by(listed), ("import", "list.csv", "--yes", *options, *JSON), listed=listed)
+
+    def import_after_crash(self, rows, columns, options, choice):
+        return self.import_list(rows, columns, options)._replace(crashes_after=2 + choice)
 
     def import_rows(self, rows, columns, options):
         """The API retries denials and overrides edits. It combines rows only by their codes."""
