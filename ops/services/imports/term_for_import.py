@@ -78,7 +78,7 @@ def term_details(
         if names[1:]:
             cross_listed.update(names)
         if origin and list_name in (None, origin.list_name):
-            listed = ListedBooking(origin.times.hours, is_short_event(origin.times), has_kept_rooms=bool(origin.room))
+            listed = ListedBooking(origin.times.hours, is_short_event(origin.times), origin.has_kept_rooms)
             faculty_ids = [faculty_id for faculty_id, _ in origin.members] or [booking.faculty_id]
             for section in zip(faculty_ids, names, strict=False):
                 listed_bookings[section].append(listed)

@@ -19,6 +19,7 @@ from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.origin import KEPT_LATER
 from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.kept_rooms import RoomMove, change_rooms, return_to_former_rooms
@@ -123,7 +124,7 @@ class BookingChanges:
                 row = rows[exchange.indexes[0]]
                 result = self._dry_run.reserve(row.wish, None, self._term.name)
                 self._steps.append(Replacement([row._replace(result=result)], ()))
-            for index in indexes:
+            for index in sorted(indexes, key=lambda index: -(rows[index].wish.fit or ANY).seats):
                 if rows[index].original is None and self._follows_named_room(index):
                     self._await_named_room(index)
                 if not rows[index].is_amended:

@@ -28,7 +28,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.event_encoding import event_of
+from projections.rooms.event_encoding import event_of, with_attribution
 from projections.rooms.events import Reinstated, faculty_actor
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.correction_preview import booking_from_state
@@ -159,7 +159,10 @@ class DryRun:
 
     def release(self, transaction_id: str, faculty_id: int) -> None:
         release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since, by_import=True)
-        self.execute(release)
+        if isinstance(decision := self._decide(release), Accepted):
+            # Only a release with an attribution can be reversed.
+            events = tuple(with_attribution(event, Attribution(import_id="preview")) for event in decision.events)
+            self._apply_decision(Accepted(events, None))
 
     def reverse_release(self, transaction_id: str, faculty_id: int) -> None:
         """Take back a `release` that will not be sent, so that no rule or quota applies. Its rooms must be free."""

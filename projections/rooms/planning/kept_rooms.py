@@ -9,7 +9,7 @@ from projections.rooms.commands import Amendment, Change, CorrectPlacements, Res
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
-from projections.rooms.domain.periods import union
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -86,32 +86,27 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, RoomMove]) -> 
 def return_to_former_rooms(
     dry_run: DryRun, term: Term, row: PreviewRow, former: Sequence[BookingState]
 ) -> list[CorrectPlacements]:
-    """Move a new booking to the rooms that its meetings had in the bookings it replaced. Return the corrections."""
+    """Move a new booking to the room of one that it replaced, if that is free. Return the corrections."""
     request, new = row.wish, dry_run.booking(*row.wish.key)
-    corrections, unsettled = [], new.meetings
     if sum(request.room_counts) != 1 or not new.requirements.hours or any(each.field == ROOMS for each in row.changes):
         return []
     for old in former:
-        rooms = old.rooms_during(unsettled)
-        for target, times in rooms.items():
-            if not is_suitable(target.id, request._replace(fit=new.requirements), term):
-                continue
-            # New meetings follow the others, so that a class keeps one room.
-            times = unsettled - union(each.meetings for each in former) | times if len(rooms) == 1 else times
-            for room, common_times in new.rooms_during(times & unsettled).items():
-                change = Change(*request.key, room.id, target.id)
-                at = (
-                    None
-                    if common_times == new.meetings
-                    else whole_meetings(new.requirements.times, common_times).periods()
-                )
-                correction = NO_CORRECTION._replace(changes=(change,), at=at)
-                if room != target:
-                    if dry_run.apply(term.name, correction) is not None:
-                        continue
-                    corrections.append(correction)
-                unsettled -= common_times
-    return corrections
+        targets = old.rooms_during(new.meetings & old.meetings)
+        # Meetings that had different rooms keep them. Otherwise new meetings follow the others.
+        targets = dict.fromkeys(targets, ALWAYS) if len(targets) == 1 else targets
+        if targets.keys() == new.rooms_during(new.meetings).keys():
+            break
+        corrections = []
+        for target, times in targets.items():
+            for room, common_times in new.rooms_during(times).items():
+                if room != target and is_suitable(target.id, request._replace(fit=new.requirements), term):
+                    at = whole_meetings(new.requirements.times, common_times).periods() if len(targets) > 1 else None
+                    corrections.append(
+                        NO_CORRECTION._replace(changes=(Change(*request.key, room.id, target.id),), at=at)
+                    )
+        if applied := [correction for correction in corrections if dry_run.apply(term.name, correction) is None]:
+            return applied
+    return []
 
 
 def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:

@@ -33,8 +33,8 @@ class ReplacementTrial:
         dry_run, rows = self._dry_run, self._rows
         former = list({allocation: None for index in indexes for allocation in rows[index].replaced_allocations})
         new_indexes = [index for index in indexes if rows[index].original is None]
-        # The largest part has the fewest rooms to choose from.
-        new_indexes.sort(key=lambda index: -(rows[index].wish.fit or ANY).seats)
+        if may_release_first:  # the largest part has the fewest rooms to choose from
+            new_indexes.sort(key=lambda index: -(rows[index].wish.fit or ANY).seats)
         waiting = [index for index in new_indexes if not self._reserve_if_free(index)]
         if waiting and not (may_release_first and all(self.refusals[index].status == DENIED for index in waiting)):
             self._withdraw(new_indexes)

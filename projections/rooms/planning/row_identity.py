@@ -82,10 +82,8 @@ def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool
 
     An exam can have the hours and the id of its class, but it takes place neither in the first week nor weekly.
     """
-    if not has_same_id and any(
-        is_single_date(each.origin.times) and not each.origin.is_beside_classes for each in (row, booking)
-    ):
-        return False  # a list of exams has no courses
+    if not (has_same_id or booking.origin.is_beside_classes) and is_single_date(booking.request.fit or ANY):
+        return False  # it came from a list of exams, and never was a course
     weeks = (item.origin.times.weeks or ALL_WEEKS for item in (row, booking))
     short, long = sorted(weeks, key=int.bit_count)
     has_same_hours = row.origin.times.hours == booking.origin.times.hours

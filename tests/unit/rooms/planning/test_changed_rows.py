@@ -204,6 +204,6 @@ def test_separate_sections_are_combined_and_split_without_losing_a_room():
     registrar, rows = Registrar(), "Art,A,15,Mo 8-10,,Law B\nLaw,B,20,{} 8-10,,"
     registrar.send(rows.format("Mo"), LISTED)
     registrar.send(rows.format("Mo"), LISTED, cross_listed=True)
-    assert registrar.rooms() == ["Art A / Law B 35 MO 08 large"]
+    assert registrar.rooms() == ["Art A / Law B 35 MO 08 plain"]
     registrar.send(rows.format("Tu"), LISTED)
-    assert registrar.rooms() == ["Art A 15 MO 08 computers", "Law B 20 TU 08 computers"]
+    assert registrar.rooms() == ["Art A 15 MO 08 plain", "Law B 20 TU 08 computers"]

@@ -281,8 +281,10 @@ def test_rows_of_one_section_pair_by_their_times_and_are_ambiguous_otherwise(reg
     registrar.send("Art,A,21,Tu 8-10,\nArt,A,21,Mo 8-10,", apart=True)
     assert registrar.kinds() == ["changed", "changed"]
     seq = registrar.seq
-    preview = registrar.send("Art,A,21,We 8-10,\nArt,A,21,Th 8-10,", apart=True, releases_missing=True)
+    preview = registrar.send("Art,A,21,We 8-10,\nArt,A,21,Th 8-10,", apart=True)
     assert ([row.conflict for row in preview.rows], registrar.seq) == ([Conflict.AMBIGUOUS] * 2, seq)
+    registrar.send("Art,A,21,We 8-10,\nArt,A,21,Th 8-10,", apart=True, releases_missing=True)
+    assert registrar.rooms() == ["Art A 21 WE 08 computers", "Art A 21 TH 08 computers"]
 
 
 def test_row_ids_pair_rows_only_within_a_course(registrar):
@@ -323,7 +325,7 @@ def test_list_without_the_column_of_cross_listings_keeps_a_class_together(regist
     registrar.send("Art,A,21,Tu 8-10,\nLaw,B,36,Tu 8-10,")
     assert (registrar.rooms(), registrar.kinds()) == (["Art A / Law B 57 TU 08 large"], ["changed"] * 2)
     registrar.send("1,Art,A,21,Tu 8-10,\n1,Law,B,36,Tu 8-10,", CLASSES)
-    assert registrar.rooms() == ["Art A 21 TU 08 computers", "Law B 36 TU 08 plain"]
+    assert registrar.rooms() == ["Art A 21 TU 08 computers", "Law B 36 TU 08 large"]
 
 
 def test_denial_is_logged_once_and_retried_when_a_room_is_free(registrar):
