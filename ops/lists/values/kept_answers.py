@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
-from typing import Final
+from typing import Final, NamedTuple
 
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.tables import DecodedFile
@@ -90,11 +90,72 @@ def read_with_answers(
     """Call `read` with the given and the kept answers. `saved` is None if the log cannot keep any."""
     if not (saved or any(answers) or keeps_tables):
         return _with_name_note(read(options))
+    known, options = _collect_answers(source, options, answers, saved or (), keeps_tables=keeps_tables)
+    table_options, table_notes = _choose_table(source, options, known)
+    reading = _read_with_table(read, options, table_options, table_notes, known)
+    notes = _describe_answers(reading, options, known)
+    if saved is None or (not keeps_tables and any(role in _TABLE_ROLES for role in known.given_roles.values())):
+        notes.insert(0, Diagnostic("answers_not_kept"))
+    change = None
+    if saved is not None and reading.result.requests:
+        change = _decide_what_to_keep(
+            source, options, known, reading, keeps_titles=keeps_titles, keeps_tables=keeps_tables
+        )
+    if change is not None and (any(answers) or not change.tables):
+        notes.append(Diagnostic("saves_answers" if has_answers(change) else "drops_answers"))
+    return replace(reading.result, answer_notes=notes, answers_to_save=change)
+
+
+class _KnownAnswers(NamedTuple):
+    """The user's `answers`, and those `found` for the list among the log's `records`.
+
+    `earlier` merges the latter, and `kept` is the same unless the user forgets them. `waiting` has the meanings of
+    columns that have left the list.
+    """
+
+    header: ListHeader
+    answers: Answers
+    given_roles: dict[str, str]
+    records: Sequence[ImportAnswersSaved]
+    found: Sequence[KeptAnswers]
+    faculty_ids: set[int]
+    earlier: KeptAnswers
+    kept: KeptAnswers
+    disputed_keys: Sequence[str]
+    waiting: Collection[ValueMeaning]
+
+    @property
+    def lacks_table(self) -> bool:
+        return not self.found or any(not answers_of(self.found, faculty_id).table for faculty_id in self.faculty_ids)
+
+
+class _Reading(NamedTuple):
+    """A list as it was read with `options`, and what that showed about its kept answers."""
+
+    result: RequestImport
+    options: ListOptions
+    kept: KeptAnswers
+    missing_roles: dict[str, str]
+    disputed_keys: Sequence[str]
+    passed_on: dict[str, str]
+    is_new_list: bool
+    is_other_list: bool
+
+
+def _collect_answers(
+    source: DecodedFile,
+    options: ListOptions,
+    answers: Answers,
+    saved: Sequence[ImportAnswersSaved],
+    *,
+    keeps_tables: bool,
+) -> tuple[_KnownAnswers, ListOptions]:
+    """Return the answers about a list, and the options with their meanings."""
     header = ListHeader(source, options.sheets)
     given_roles = {value_key(name): role for name, role in answers.roles}
     if not keeps_tables:
         given_roles |= {key: UNUSED_OR_STATUS for key, role in given_roles.items() if role == IGNORED}
-    records = [record for record in saved or () if ROOM_LISTS not in record.faculty_ids]
+    records = [record for record in saved if ROOM_LISTS not in record.faculty_ids]
     found, tables = find_kept_answers(source, options, header, records, given_roles)
     earlier, disputed_keys = merge_answers(found, tables, header)
     kept = KeptAnswers() if answers.forgets else earlier
@@ -114,26 +175,47 @@ def read_with_answers(
     present = [meaning for meaning in kept.meanings if value_key(meaning.column) not in missing_keys]
     stated_fields = _fields_of_withdrawn_meanings(earlier, answers, header)
     options = replace(options, meanings=given, kept_meanings=present, stated_fields=stated_fields)
-    options_to_read, notes = with_roles(options, header, kept, given_roles), list[Diagnostic]()
+    known = _KnownAnswers(
+        header, answers, given_roles, records, found, set(tables), earlier, kept, disputed_keys, waiting
+    )
+    return known, options
+
+
+def _choose_table(
+    source: DecodedFile, options: ListOptions, known: _KnownAnswers
+) -> tuple[ListOptions, list[Diagnostic]]:
+    """Return the options with the roles of the columns, and notes on new columns."""
+    header, kept, earlier = known.header, known.kept, known.earlier
+    options_to_read, notes = with_roles(options, header, kept, known.given_roles), list[Diagnostic]()
     if kept.table and not options.columns:
         column_names = {key: header.name_of(key) for key in header.keys}
         options_to_read, notes = with_kept_table(source, options_to_read, kept.table, column_names)
     earlier_tables = [identifying_roles(earlier.table), *earlier.earlier_tables]
-    lacks_table = not found or any(not answers_of(found, faculty_id).table for faculty_id in tables)
-    if notes or (lacks_table and (found or given_roles or options.columns)):
+    if notes or (known.lacks_table and (known.found or known.given_roles or options.columns)):
         # Without a table, an earlier import followed the titles and the kept answers.
         plain = replace(options, columns=None)
         for variant in (with_roles(plain, header, earlier, {}), plain):
             earlier_tables.append(identifying_roles(suggest_roles(source, variant)))
-    options_to_read = replace(options_to_read, earlier_tables=[*dict.fromkeys(filter(None, earlier_tables))])
+    return replace(options_to_read, earlier_tables=[*dict.fromkeys(filter(None, earlier_tables))]), notes
+
+
+def _read_with_table(
+    read: Callable[[ListOptions], RequestImport],
+    options: ListOptions,
+    options_to_read: ListOptions,
+    notes: list[Diagnostic],
+    known: _KnownAnswers,
+) -> _Reading:
+    """Read a list with the chosen table or, if that proves to be another list's, by its titles."""
+    found, kept, given_roles, disputed_keys = known.found, known.kept, known.given_roles, known.disputed_keys
     result, is_other_list = read(options_to_read), not found
     # A guessed table protects the bookings that it made, so it must not stop a list that has none.
-    is_new_list = bool(earlier.table) and not has_bookings(result, options.details)
+    is_new_list = bool(known.earlier.table) and not has_bookings(result, options.details)
     if is_new_list:
         disputed_keys = [key for key in disputed_keys if any(each.columns or each.roles.get(key) for each in found)]
     if unused := [note.values[0] for note in notes if note.code == "unused_column"]:
         with suppress(InvalidImportFile):
-            by_titles = read(title_options := with_roles(options, header, kept, given_roles))
+            by_titles = read(title_options := with_roles(options, known.header, kept, given_roles))
             merges_sections = merges_new_sections(result, by_titles, options.details)
             # The table is a similar list's if this one was booked by its titles, as before format level 5.
             is_booked_by_titles = count_booked(by_titles, options.details) > count_booked(result, options.details)
@@ -141,76 +223,100 @@ def read_with_answers(
             if is_other_list := is_booked_by_titles or (is_new_list and needs_column):
                 result, options_to_read, kept, notes = by_titles, title_options, kept._replace(table={}), []
             elif merges_sections:
-                notes.append(Diagnostic("merged_sections", (", ".join(unused),)))
+                notes = [*notes, Diagnostic("merged_sections", (", ".join(unused),))]
     result = result if kept.table or kept.columns or any(kept.roles.values()) else _with_name_note(result)
-    notes += result.answer_notes
+    result = replace(result, answer_notes=[*notes, *result.answer_notes])
 
     # A role that is given again has passed from its missing column to another, as after a change of title.
     missing_roles = {
-        key: role or _role_lost_with(key, kept, result) for key, role in kept.roles.items() if key in missing_keys
+        key: role or _role_lost_with(key, kept, result)
+        for key, role in kept.roles.items()
+        if key not in known.header.keys
     }
     passed_on = {key: "" for key, role in missing_roles.items() if options.columns or role in given_roles.values()}
     kept = kept._replace(roles=kept.roles | passed_on)
+    return _Reading(result, options_to_read, kept, missing_roles, disputed_keys, passed_on, is_new_list, is_other_list)
+
+
+def _describe_answers(reading: _Reading, options: ListOptions, known: _KnownAnswers) -> list[Diagnostic]:
+    """Return the notes on how the kept answers were used."""
+    header, answers, given_roles = known.header, known.answers, known.given_roles
+    result, kept, notes = reading.result, reading.kept, [*reading.result.answer_notes]
     # If every row still has its booking's name, only a similar list had these columns.
     is_booked = count_booked(result, options.details) == len(result.requests)
-    guessed_keys = [key for key in missing_keys if not kept.roles[key]]
-    foreign = {key: "" for key in guessed_keys if is_new_list or (is_booked and kept.table.get(key) in NAME_ROLES)}
-    notes += _describe_missing_columns(header, missing_roles | passed_on | foreign | given_roles, waiting)
-    if present:
+    guessed_keys = [key for key in reading.missing_roles if not kept.roles[key]]
+    foreign = {
+        key: "" for key in guessed_keys if reading.is_new_list or (is_booked and kept.table.get(key) in NAME_ROLES)
+    }
+    notes += _describe_missing_columns(
+        header, reading.missing_roles | reading.passed_on | foreign | given_roles, known.waiting
+    )
+    if present := options.kept_meanings:
         notes.append(Diagnostic("kept_meanings", (", ".join(dict.fromkeys(name for name, _, _ in present)),)))
     if (ADDED in kept.table.values() or kept.columns or any(kept.roles.values())) and not options.columns:
         notes.append(Diagnostic("kept_columns"))
-    disputed_names = [header.name_of(key) for key in disputed_keys if key not in given_roles]
+    disputed_names = [header.name_of(key) for key in reading.disputed_keys if key not in given_roles]
     if disputed_names and not (options.columns or answers.forgets):
         notes.append(Diagnostic("other_columns", (", ".join(disputed_names),)))
     faculty_ids = {request.faculty_id for request in result.requests}
-    if not found and not any(answers) and (names := _answered_columns(records, faculty_ids, header.keys)):
+    if not known.found and not any(answers) and (names := _answered_columns(known.records, faculty_ids, header.keys)):
         notes.append(Diagnostic("other_header", (names,)))
-    if saved is None or (not keeps_tables and any(role in _TABLE_ROLES for role in given_roles.values())):
-        notes.insert(0, Diagnostic("answers_not_kept"))
-    result = replace(result, answer_notes=notes)
-    if saved is None or not result.requests:
-        return result
+    return notes
 
+
+def _decide_what_to_keep(
+    source: DecodedFile,
+    options: ListOptions,
+    known: _KnownAnswers,
+    reading: _Reading,
+    *,
+    keeps_titles: bool,
+    keeps_tables: bool,
+) -> ImportAnswersSaved | None:
+    """Return the record that the import must log, or None if the kept answers stay as they are."""
+    header, answers, found, earlier = known.header, known.answers, known.found, known.earlier
+    result, kept = reading.result, reading.kept
     keeps_titles = keeps_titles and header.has_titles and any(column.title for column in result.columns)
-    kept = kept._replace(meanings=[*result.meanings, *waiting])
+    kept = kept._replace(meanings=[*result.meanings, *known.waiting])
     # Filing the answers under the earlier list's digest replaces that list's.
     record = ImportAnswersSaved(found[0].record.header if found else header.digest, ())
     if keeps_tables and keeps_titles:
-        withdrawn_keys = {*passed_on, *given_roles} & missing_keys
-        lost_keys = {key for key, role in missing_roles.items() if role and not kept.roles[key]} - withdrawn_keys
+        withdrawn_keys = {*reading.passed_on, *known.given_roles} & reading.missing_roles.keys()
+        lost_keys = {
+            key for key, role in reading.missing_roles.items() if role and not kept.roles[key]
+        } - withdrawn_keys
         is_temporary = bool(options.columns) and not answers.keeps_columns
-        kept = _with_next_table(kept, options_to_read, result, withdrawn_keys | lost_keys, is_temporary=is_temporary)
-        if lost_keys or is_other_list:  # another kind of list, which must leave the table of the first kind alone
-            taken = {each.header for each in records if not faculty_ids.isdisjoint(each.faculty_ids)}
+        kept = _with_next_table(kept, reading.options, result, withdrawn_keys | lost_keys, is_temporary=is_temporary)
+        if lost_keys or reading.is_other_list:
+            # Another kind of list must leave the table of the first kind alone.
+            faculty_ids = {request.faculty_id for request in result.requests}
+            taken = {each.header for each in known.records if not faculty_ids.isdisjoint(each.faculty_ids)}
             while record.header in taken:
                 record = record._replace(header=sha256(record.header.encode()).hexdigest()[:32])
         has_new_roles = kept.table.items() - earlier.table.items() or {*kept.earlier_tables} - {*earlier.earlier_tables}
-        needs_saving = bool(has_new_roles or lost_keys or lacks_table) and not disputed_keys
+        needs_saving = bool(has_new_roles or lost_keys or known.lacks_table) and not reading.disputed_keys
     else:  # answers of earlier releases get their titles now, before the header changes
         needs_saving = keeps_titles and len(found) == 1 and not found[0].record.titles
-        needs_saving = needs_saving and tables.keys() <= {*found[0].record.faculty_ids}
+        needs_saving = needs_saving and known.faculty_ids <= {*found[0].record.faculty_ids}
     if not (any(answers) or needs_saving):
-        return result
+        return None
     if not any(answers) and any(each.meanings for each in found):
         # One faculty's meanings are not confirmed for the others, so only one record gets the table.
         own = min(found, key=lambda each: (each.table == kept.table, bool(each.table)))
         digest = own.record.header if record.header == found[0].record.header else record.header
-        record = ImportAnswersSaved(digest, tuple(sorted(tables.keys() & own.record.faculty_ids)))
+        record = ImportAnswersSaved(digest, tuple(sorted(known.faculty_ids.intersection(own.record.faculty_ids))))
         kept = kept._replace(meanings=own.meanings)
     kept = kept._replace(record=record)
     change = _record_to_save(
-        source, options_to_read, header if keeps_titles else None, kept, answers, result, keeps_tables
+        source, reading.options, header if keeps_titles else None, kept, answers, result, keeps_tables
     )
     if not are_within_limits(change):
         if not any(answers):  # a list that could be imported without a table still can
-            return result
+            return None
         raise InvalidImportFile(Diagnostic("many_meanings", (str(MEANINGS_MAX), str(ANSWERS_BYTES_MAX // 1_000))))
     if any(change == each.record for each in found) or not (found or has_answers(change) or change.tables):
-        return result
-    if any(answers) or not change.tables:
-        notes = [*notes, Diagnostic("saves_answers" if has_answers(change) else "drops_answers")]
-    return replace(result, answer_notes=notes, answers_to_save=change)
+        return None
+    return change
 
 
 def _with_name_note(result: RequestImport) -> RequestImport:
