@@ -40,7 +40,7 @@ class RequestImport:
     named rooms that the term lacks, and `keeps_rooms` says whether the user keeps rooms, even if no row names one.
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
-    rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
+    rows that request nothing. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
     """
 

@@ -185,7 +185,7 @@ def _read_source(
         file_sha256=source.sha256,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
-        skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
+        skipped_faculty_ids=_faculties_of_skipped_rows(whole_table, records, row_parser),
     )
     errors = [*result.problems, *result.row_errors]
     columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
@@ -213,6 +213,21 @@ class _Record(NamedTuple):
     parsed_row: ParsedRequestRow
     times_text: str = ""
     transaction_id: str = ""
+
+
+def _faculties_of_skipped_rows(
+    table: DetectedTable, records: Sequence[_Record], row_parser: RequestRowParser
+) -> frozenset[int | None]:
+    """Return the faculties with courses that request nothing, such as cancelled ones. The list still covers them."""
+    requested = {(row.sheet, row.line) for record in records for row in record.rows}
+    faculty_ids = set()
+    for row in table.rows:
+        if (row.sheet, row.line) not in requested:
+            # A caption or a footer has only one text, and must not put the default faculty's bookings at risk.
+            is_course = row_parser.program(row) and len({cell for cell in row.cells if cell.strip()}) > 1
+            if is_course or row.meaning.skipped_by:
+                faculty_ids.add(row_parser.faculty_id(row))
+    return frozenset(faculty_ids)
 
 
 def _build_requests(
