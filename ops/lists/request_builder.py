@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property, lru_cache
+from itertools import chain
 from typing import Final
 
 from ops.lists.ambiguous_columns import is_building_title, is_place_title
@@ -77,6 +78,10 @@ class RequestBuilder:
             or (index in table.chosen_indexes and not is_place_title(title))
             or not (is_place_title(title) or is_building_title(title))
         ]
+        self._rooms_of_row = cache_by_cells(
+            [*self._building_columns, *self._room_columns],
+            lambda row: rooms.room_ids([row], self._room_columns, self._building_columns),
+        )
         self.unknown_room_cells = set[str]()
         self._unknown_room = cache_by_cells([*self._building_columns, *self._room_columns], self._find_unknown_room)
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
@@ -143,9 +148,7 @@ class RequestBuilder:
 
     def named_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the term's rooms that the rows name in room columns."""
-        return (
-            self._room_finder.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
-        )
+        return tuple(dict.fromkeys(chain.from_iterable(map(self._rooms_of_row, rows))))
 
     def room_keys(self, rows: Sequence[Row]) -> frozenset[str]:
         """Return a key for each room that the rows name, whether or not the term has it."""

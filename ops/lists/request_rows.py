@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from functools import cache, partial, reduce
-from itertools import permutations
+from functools import cache, lru_cache, partial, reduce
+from itertools import islice, permutations
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text, find_name_error
@@ -160,6 +160,8 @@ def is_course_code_title(title: str) -> bool:
 _REORDERED_COLUMNS_MAX: Final = 4
 """Every order of a name's columns is tried, so their number must be small."""
 
+_clean_name_part: Final = lru_cache(maxsize=4_096)(clean_text)
+
 
 class ParsedRequestRow(NamedTuple):
     """The rooms that a row requests, with the requesting faculty and program."""
@@ -211,7 +213,7 @@ class RequestRowParser:
             return names.intersection(self._program_name(order, row) for row in table.rows)
 
         best_order, known_names = columns, find_known_names(columns)
-        for order in permutations(columns):
+        for order in islice(permutations(columns), 1, None):
             # Another list may have another order. A row that lost its known name would be booked twice.
             if (found_names := find_known_names(order)) > known_names:
                 best_order, known_names = list(order), found_names
@@ -222,7 +224,7 @@ class RequestRowParser:
     def _program_name(self, columns: Sequence[int], row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
         parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in columns)]
-        return reduce(_join_name, map(clean_text, parts))
+        return reduce(_join_name, map(_clean_name_part, parts))
 
     def parse(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
         """Parse a row into a request.

@@ -144,9 +144,14 @@ class Row(NamedTuple):
 
     def with_moved_cells(self, old_indexes: Mapping[int, int], width: int) -> Row:
         """Return the row with its columns rearranged. `old_indexes` has the present index for each new one."""
-        cells = dict(enumerate(self.cells))
+        cells, count = [""] * width, len(self.cells)
+        for new, old in old_indexes.items():
+            if old < count:
+                cells[new] = self.cells[old]
+        if not (self.cell_types or self.displayed_texts or self.merged_columns or self.file_columns):
+            return self._replace(cells=cells, file_columns=old_indexes)  # much faster, and true of every CSV row
         return self._replace(
-            cells=[cells.get(old_indexes.get(index, -1), "") for index in range(width)],
+            cells=cells,
             cell_types={new: self.cell_types[old] for new, old in old_indexes.items() if old in self.cell_types},
             displayed_texts={
                 new: self.displayed_texts[old] for new, old in old_indexes.items() if old in self.displayed_texts
