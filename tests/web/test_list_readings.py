@@ -1,0 +1,50 @@
+"""Keeping a list's rooms needs no second reading."""
+
+from __future__ import annotations
+
+from unittest.mock import patch
+
+import pytest
+
+import aulario
+from ops.lists import requests
+from ops.web.actions.imports import ImportJob
+from tests.web.test_wishes import open_term, preview
+
+HAS_CONFIGURED_ROOMS = True
+ROOMS = "room,seats\nA-1,40\nA-2,70\n"
+LIST = "Course,Section,Hours,Room\nArt,A,Mo 8-10,A-1\nArt,A,We 8-10,A-2\n"
+
+
+@pytest.fixture
+def readings():
+    with patch.object(requests, "read_sections", wraps=requests.read_sections) as spy:
+        yield spy
+
+
+def test_api_reads_a_list_once(site, readings, tmp_path):
+    open_term(site, "once", ROOMS, tmp_path)
+    (path := tmp_path / "list.csv").write_text(LIST)
+    with aulario.connect(site.cluster.directory) as client:
+        for night in (1, 2):
+            assert len(client.import_sections("once", path, faculty=1, keep_rooms=True).sections) == 2
+            assert readings.call_count == night
+
+
+def test_browser_reads_again_only_to_ignore_the_rooms(site, browse, readings, tmp_path):
+    open_term(site, "toggle", ROOMS, tmp_path)
+    page = browse("/pedir/lista")
+    preview(page, LIST, term="toggle")
+    assert (page.text("main .main"), readings.call_count) == ("Reservar aula para 2 grupos", 1)
+    for toggle, sections in ((page.uncheck, "un grupo"), (page.check, "2 grupos")):
+        toggle("Conservar estas aulas")
+        page.submit()
+        assert (page.text("main .main"), readings.call_count) == (f"Reservar aula para {sections}", 2)
+
+
+@pytest.mark.parametrize(("title", "keeps_rooms"), [("Room", True), ("Notes", False)])
+def test_browser_keeps_rooms_if_their_column_is_still_empty(site, browse, tmp_path, title, keeps_rooms):
+    open_term(site, title, ROOMS, tmp_path)
+    with patch.object(ImportJob, "plan", autospec=True, side_effect=ImportJob.plan) as plan:
+        preview(browse("/pedir/lista"), f"Course,Section,Hours,{title}\nArt,A,Mo 8-10,\n", term=title)
+    assert plan.call_args.args[0].parsed_file.keeps_rooms == keeps_rooms
