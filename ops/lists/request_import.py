@@ -42,6 +42,7 @@ class RequestImport:
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
     rows that request nothing. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
+    `exported` is as in `ListContext`.
     """
 
     columns: Sequence[Column]
@@ -69,6 +70,7 @@ class RequestImport:
     answers_to_save: ImportAnswersSaved | None = None
     roles_to_keep: Mapping[str, str] = field(default_factory=dict)
     file_sha256: str = field(default="", compare=False)
+    exported: frozenset[tuple[int, str]] | None = None
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:

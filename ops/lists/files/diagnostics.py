@@ -116,6 +116,9 @@ SENTENCES: Final[Mapping[str, str]] = {
     "kept_in_parts": "a joined room is kept for the faculties of its parts",
     "numbers": "room {0} is in several buildings: every room's name begins with its building",
     # Errors in rows
+    "export_edited": "this row differs from its booking, which an export cannot describe completely: "
+                     "change the booking itself, or its original list",
+    "export_other_term": "this row belongs to the term {0}: export one term at a time, with --term",
     "no_building": "the building is missing",
     "bad_name": "{0} {1}",
     "invalid_field": "{0}: {1}",

@@ -46,7 +46,7 @@ class ImportOptions(NamedTuple):
     over_capacity: frozenset[int] = frozenset()
 
 
-@added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable")])
+@added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable", "exported")])
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
 
@@ -58,6 +58,8 @@ class ListContext(NamedTuple):
     follows_steps: Whether the sender follows `ListPreview.steps`, so that they may come in any order.
     releasable: When an import is planned again, the transaction ids of the bookings that its first preview showed as
         missing, or as having a missing member. No other is released.
+    exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
+        such a key is unchanged.
     """
 
     history: ImportHistory = ImportHistory()
@@ -67,3 +69,4 @@ class ListContext(NamedTuple):
     keeps_rooms: bool = False
     follows_steps: bool = False
     releasable: Collection[str] | None = None
+    exported: Collection[tuple[int, str]] | None = None

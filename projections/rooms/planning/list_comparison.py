@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from dataclasses import replace
 from datetime import date
 from enum import StrEnum
@@ -18,6 +18,7 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.cross_listed_rows import merge_cross_listed_rows, row_of_booking, without_members
 from projections.rooms.planning.import_options import ImportOptions, ListContext
@@ -179,10 +180,14 @@ class ListComparison:
         known = term_bookings(state, term, outcomes, requests, context.history._replace(withdrawn=()))
         withdrawn = {each for each in known if not each.is_active and each.outcome.seq in context.history.withdrawn}
         bookings = [booking for booking in known if booking not in withdrawn]
+        exported = _compare_exported_rows(requests, state, context.exported) if context.exported else {}
+        if context.exported:
+            bookings = [booking for booking in bookings if booking.request.key not in context.exported]
         requests = with_known_spellings(requests, bookings, term.name)
         rows = list(self._build_list_rows(requests, state.directory.format_level >= SIXTH_LEVEL))
         self._has_no_timed_rows = bool(requests) and not rows
         self._coverage = coverage = ListCoverage(requests, rows, context)
+        rows = [row for row in rows if row.index not in exported]
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
         self._pairing = RowPairing(
             rows,
@@ -214,7 +219,7 @@ class ListComparison:
                 compared[row.index] = self._without_repeated_past(row, compared[row.index], sections)
         for index, request in enumerate(requests):
             if index not in compared:
-                compared[index] = RowComparison(untimed_request(request, options.list_name))
+                compared[index] = exported.get(index) or RowComparison(untimed_request(request, options.list_name))
         if self._has_no_timed_rows and options.replaces is not False:
             own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
             for row, booking in pair_reinterpreted_rows([each.request for each in compared.values()], own, state):
@@ -739,7 +744,8 @@ class ListComparison:
             self._context.history.open_denials,
             self._context.releasable,
         )
-        is_denial = booking.has_origin and outcome.ending == DENIED
+        # An export cannot list a class without a room.
+        is_denial = booking.has_origin and outcome.ending == DENIED and self._context.exported is None
         is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
         if self._is_term_over or not (is_open and self._pairing.is_from_this_list(booking)):
             return False
@@ -750,6 +756,19 @@ class ListComparison:
         return self._coverage.covers_activity(booking.origin) and bool(
             self._merger.meetings(stated_times(outcome.fit), booking)
         )
+
+
+def _compare_exported_rows(
+    requests: Sequence[ImportedRequest], state: WriteModel, keys: Collection[tuple[int, str]]
+) -> dict[int, RowComparison]:
+    """Pair the unchanged rows of an export with their bookings, including those that `term_bookings` omits."""
+    compared = {}
+    for index, request in enumerate(requests):
+        outcome = state.find_outcome(request.faculty_id, request_id_of(request.transaction_id))
+        if request.key in keys and outcome is not None:
+            booking = TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False)
+            compared[index] = RowComparison(request, booking)
+    return compared
 
 
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:
