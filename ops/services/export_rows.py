@@ -11,6 +11,11 @@ from projections.rooms.queries.utilization import Utilization
 
 ICS: Final = "ics"
 COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group", "seats", "faculty", "weeks")
+HEADS: Final = (
+    "week.day", "week.start", "week.end", "rooms.room", "rooms.building", "request.program", "week.group",
+    "rooms.seats", "request.faculty", "week.weeks",
+)  # fmt: skip
+"""Internal: the translation keys of the titles of `COLUMNS`."""
 
 BUILDING, ROOM, FACULTY = BY = "building", "room", "faculty"
 FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")

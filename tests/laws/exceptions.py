@@ -412,17 +412,6 @@ def _(case):
     return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
 
 
-# -- Known faults of resent lists
-
-
-@known_fault("export", "an export does not describe an edited, divided or shared class exactly", ends_history=False)
-def _(case):
-    namesakes = [each for each in case.change.after if each.section[:6] == case.section[:6]]
-    is_renamed = any("istry" in each.details[0] for each in namesakes)
-    is_divided = len({each.number for each in namesakes}) > 1 or any(each.rooms[1:] for each in namesakes)
-    return case.partners or is_renamed or is_divided or case.story.edits.get(case.section)
-
-
 # -- Known faults of exams' rooms
 
 

@@ -203,6 +203,7 @@ class ListImport:
             keeps_rooms=self.parsed_file.keeps_rooms,
             follows_steps=True,
             releasable=self._releasable_ids,
+            exported=self.parsed_file.exported,
         )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:

@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date
+from functools import partial
 from typing import NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.lists.files.tables import DecodedFile
+from ops.lists.files.tables import DecodedFile, read_candidate_tables
+from ops.lists.request_rows import SECTIONS
 from ops.lists.requests import RequestImport, TermDetails, read_requests
+from ops.lists.tables.table_detection import select_tables
 from ops.lists.values.meanings import Answers
+from ops.services.imports.export_matching import read_export_rows
+from ops.services.imports.log_access import ImportLog
+from ops.services.imports.own_export import OwnExport, find_own_export
 from ops.services.imports.term_for_import import term_details
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL
@@ -35,6 +42,8 @@ class ListReader(NamedTuple):
     saved_answers: Sequence[ImportAnswersSaved] | None
     keeps_titles: bool
     keeps_tables: bool = False
+    list_name: str = ""
+    log: ImportLog | None = None
 
     @staticmethod
     def for_term(
@@ -44,7 +53,11 @@ class ListReader(NamedTuple):
         level = 0 if history is None else history.directory.format_level
         saved_answers = history.directory.import_answers if history is not None and level >= POSITIONS_LEVEL else None
         details = term_details(history, config, term, list_name)
-        return ListReader(term, details, saved_answers, level >= SETTINGS_LEVEL, level >= TABLES_LEVEL)
+        return ListReader(term, details, saved_answers, level >= SETTINGS_LEVEL, level >= TABLES_LEVEL, list_name or "")
+
+    def with_log(self, log: ImportLog) -> ListReader:
+        """Return a reader that recognizes the term's own exports. Other files cause no query."""
+        return self._replace(log=log)
 
     def read(
         self,
@@ -57,8 +70,10 @@ class ListReader(NamedTuple):
         by_room: bool = False,
     ) -> RequestImport:
         """Read a file. Raises InvalidImportFile."""
-        return read_requests(
-            data,
+        source = read_candidate_tables(data) if isinstance(data, bytes) else data
+        read = partial(
+            read_requests,
+            source,
             self.term,
             faculties,
             answers=answers,
@@ -69,4 +84,19 @@ class ListReader(NamedTuple):
             cross_listing=cross_listing,
             by_room=by_room,
             **options._asdict(),
+        )
+        export = self._find_own_export(source, options, answers or Answers())
+        return read() if export is None else replace(export.to_import(read), file_sha256=source.sha256)
+
+    def _find_own_export(self, source: DecodedFile, options: ReadOptions, answers: Answers) -> OwnExport | None:
+        if self.log is None or not any(any(read_export_rows(table)) for table in source.tables):
+            return None
+        tables, _ = select_tables(source, SECTIONS, options.sheets)
+        sheets = [list(read_export_rows(table)) for table in tables]
+        if not all(sheets):
+            return None
+        rows = [row for sheet in sheets for row in sheet]
+        has_answers = any(answers) or bool(options.columns)
+        return self.log.query_in_child(
+            partial(find_own_export, term=self.term, list_name=self.list_name, rows=rows, has_answers=has_answers)
         )

@@ -91,7 +91,7 @@ def import_sections(
     reader = log.query(partial(ListReader.for_term, config=config, term=sections.term, list_name=sections.list_name))
     is_file = sections.file is not None
     if is_file:
-        parsed_list = ParsedList(_read_file(reader, config, get_actor(), sections), {}, {})
+        parsed_list = ParsedList(_read_file(reader.with_log(log), config, get_actor(), sections), {}, {})
     else:
         parsed_list = parse_section_list(sections.rows, sections.term, config.faculty_names(), reader.details)
     # A file has the command's defaults. Rows also retry denials, and override changes that were made by hand.

@@ -118,7 +118,7 @@ def import_request_file(
     term, log = config.current_term if term is None else term, local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
     try:
-        reader = ListReader.for_term(log.current(), config, term, options.list_name or "")
+        reader = ListReader.for_term(log.current(), config, term, options.list_name or "").with_log(LocalImportLog(log))
     except OperationError:  # no log on this machine, which the preview reports
         reader = ListReader.for_term(None, config, term)
     parsed_file = _read_request_file(file, reader, faculty_id, options, new_faculties)

@@ -19,7 +19,7 @@ from starlette.responses import Response
 from nodes.config.cluster import ClusterConfig
 from ops.config import time_zone
 from ops.services.bookings.placement_fields import non_empty_columns
-from ops.services.export_rows import COLUMNS
+from ops.services.export_rows import COLUMNS, HEADS
 from ops.services.timetable import (
     APPENDED_COLUMNS,
     closure_notes,
@@ -68,11 +68,6 @@ from projections.rooms.queries.timetable import (
 
 PATH: Final = "/aulas/semana"
 ABOUT: Final = ROOM, PROGRAM, BUILDING
-
-HEADS = (
-    "week.day", "week.start", "week.end", "rooms.room", "rooms.building", "request.program", "week.group",
-    "rooms.seats", "request.faculty", "week.weeks",
-)  # fmt: skip
 
 
 class WeekTimetable(NamedTuple):

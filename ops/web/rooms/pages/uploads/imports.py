@@ -141,7 +141,8 @@ class _ImportPages:
         list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
-        reader = ListReader.for_term(self._follower.history, self._config, term, list_name)
+        log = FollowedLog(self._config, self._follower, get_site_context(request).download_workers)
+        reader = ListReader.for_term(self._follower.history, self._config, term, list_name).with_log(log)
         options = ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.default_duration_minutes)
         earlier = self._uploads.get(str(fields.get("anterior")))
         choices = earlier.file_choices if earlier else PRESELECTED_CHOICES
@@ -177,7 +178,7 @@ class _ImportPages:
         if file.answers.roles and reader.saved_answers is None:  # the download must read the file in the same way
             options = options._replace(columns=format_columns_option(parsed_file.columns))
         job = ImportJob(
-            FollowedLog(self._config, self._follower, get_site_context(request).download_workers),
+            log,
             self._config,
             actor_of(current_user(request)),
             term,
