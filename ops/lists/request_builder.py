@@ -29,6 +29,7 @@ from ops.lists.request_rows import (
     NEEDS,
     PREFERENCES,
     ROW_ID,
+    WEEKS,
     ParsedRequestRow,
     RequestRowParser,
 )
@@ -42,7 +43,7 @@ from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, 
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_meanings import source_key
 from projections.rooms.planning.import_ids import TransactionIds
-from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
 
 _STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}
@@ -88,6 +89,8 @@ class RequestBuilder:
         stated |= {f"details.{name}" for name in self._details_reader.names}
         if table.extra_column_indexes(CROSS_LISTING):
             stated.add("cross_listing")
+        if has_dates and not table.column_indexes(WEEKS):
+            stated.add(CALENDAR_DATES)
         stated |= options.stated_fields | fields_stated_by(table.meanings.all() if table.meanings else ())
         self._stated_fields = frozenset(stated | {"dates"} if has_dates else stated)
         self._stated_fields_with_seats = self._stated_fields | {"seats"}

@@ -57,8 +57,11 @@ class Case:
         sides = change.before, change.after
         self.before, self.after = ([each for each in side if each.section == self.section] for side in sides)
         self.partners = partners_of({self.section}, *sides) - {self.section}
-        self.sections = partners_of(listed.possible_partners(self.section) if listed else {self.section}, *sides)
-        """The section, and those with which it is or could be cross-listed."""
+        self.sections, found = set(), {self.section}
+        """The section, and those with which it is or could be cross-listed, also through others."""
+        while found != self.sections:
+            self.sections = found
+            found = partners_of(found.union(*map(listed.possible_partners, found)) if listed else found, *sides)
 
     @property
     def class_rows(self):
@@ -67,7 +70,12 @@ class Case:
     @property
     def class_size(self):
         listed = self.listed.sections
-        return sum(max(row.get("Students") or 0 for row in listed[each]) for each in self.sections & listed.keys())
+        # Bookings keep the values of the columns that a list omits.
+        rows = listed if "Students" in self.columns else self.story.earlier_rows
+        sizes = [
+            max((row.get("Students") or 0 for row in rows[each]), default=0) for each in self.sections & rows.keys()
+        ]
+        return sum(sizes)
 
     @property
     def was_edited(self):
@@ -204,7 +212,27 @@ def _(case):
     return case.listed and case.has_parallel_rows
 
 
+@allows("cancelled", "with --replace, new times revive a class whose meetings were all cancelled")
+def _(case):
+    return "--replace" in case.options and not case.change.coming(case.before) and not case.change.has(case.subject)
+
+
 # -- Classes that are booked twice, mail and listings
+
+
+@allows("twice", "an undo brings back parallel classes")
+def _(case):
+    if case.kind != "undo_import" or case.shares_room:
+        return False
+    former = {(each.number, each.time) for each in case.story.undoable["import"].before}
+    return all((each.number, each.time) in former for each in case.subject)
+
+
+@allows("twice", "another faculty's booking by hand only shares a listed section's name")
+def _(case):
+    one, other = (case.story.campus.history.booking_by_number(each.number) for each in case.subject)
+    is_by_hand = not (one.origin and other.origin)
+    return is_by_hand and one.faculty_id != other.faculty_id and not case.shares_room
 
 
 @allows("twice", "a user may book a section again by hand")
@@ -349,6 +377,39 @@ def _(case):
         if row.get("Room") and (row["Room"] not in rooms or SEATS[row["Room"]] < case.class_size):
             return True
     return False
+
+
+@allows("effect", "a room that was named before rooms were kept moves no booking")
+def _(case):
+    return case.aspect == ROOM and any(
+        row.get("Room") in case.story.waived_rooms[each] for each in case.sections for row in case.rows
+    )
+
+
+@allows("effect", "overlapping rows that are not parallel classes form one meeting")
+def _(case):
+    def minutes(times):
+        return {(day, minute) for day, start, end in times for minute in range(start, end, 30)}
+
+    booked = minutes(each.time for each in case.change.coming(case.after) if each.day not in case.story.holidays)
+    return case.aspect == TIME and case.has_parallel_rows and booked == minutes(case.change.wanted_times(case.rows))
+
+
+@allows("complete", "the parts of a denied class reach Today one by one")
+def _(case):
+    return "interrupted" in case.text and not any(each.rooms for each in case.before if each.time in case.subject)
+
+
+@allows(
+    "named past twice cancelled",
+    "without its CRN, a row with a new faculty and new times is another section",
+    ends_history=True,
+)
+def _(case):
+    faculties = {case.booking_before(each).faculty_id for each in case.before}
+    shares_times = any(each.overlaps(*time) for each in case.before for row in case.rows for time in times_of_row(row))
+    is_transferred = faculties and case.rows and case.rows[0]["Faculty"] not in faculties
+    return is_transferred and "CRN" not in case.columns and not shares_times
 
 
 @allows("effect", "only --again retries an unchanged row that got no room")

@@ -153,8 +153,8 @@ def lists_are_complete(change):
             if change.after_crash is not None:
                 sides = change.before, change.after_crash, change.after
                 before, between, after = ({each.time for each in change.coming(side, section)} for side in sides)
-                if (before & after) - between:
-                    yield Violation(f"{section} lost meetings while its import was interrupted", section)
+                if lost := (before & after) - between:
+                    yield Violation(f"{section} lost meetings while its import was interrupted", section, lost)
         for section in sorted(change.story.missing_from(listed)) if "--release-missing" in listed.options else ():
             if change.coming(change.after, section):
                 yield Violation(f"{section} has left the list, but still meets", section)

@@ -36,6 +36,7 @@ class Story:
     - `displaced`: by room, the sections that its closures moved
     - `undoable`: the latest import, and the latest correction
     - `earlier_rows`: by section, all rows that it ever had
+    - `waived_rooms`: by section, the rooms that its rows named when a list began to keep rooms, and still name
     - `taught`: the sections that ever had an instructor, each with its faculty
     """
 
@@ -44,6 +45,7 @@ class Story:
         self.rows, self.options, self.kinds, self.followed = {}, {}, {}, set()
         self.edits, self.displaced, self.earlier_rows = defaultdict(set), defaultdict(set), defaultdict(list)
         self.cancelled, self.moved, self.undoable = [], set(), {}
+        self.waived_rooms = defaultdict(set)
         self.taught, self.has_rules, self.offer_ids = set(), False, set()
 
     @property
@@ -113,6 +115,11 @@ class Story:
                 self.followed.add(section)
             elif change.action.aspects[section]:
                 self.followed.discard(section)
+            named = {row["Room"] for row in rows if row.get("Room")}
+            if "--keep-rooms" not in self.options.get(section, listed.options):
+                self.waived_rooms[section] |= named
+            elif named and not change.deviations(section):
+                self.waived_rooms[section] &= named
             self.rows[section], self.options[section], self.kinds[section] = rows, listed.options, listed.kind
             self.earlier_rows[section] += rows
         self.followed -= change.action.aspects.keys() - listed.sections.keys()  # these have been released

@@ -11,12 +11,13 @@ import json
 import shlex
 from collections.abc import Callable
 from datetime import date
+from itertools import combinations
 from pathlib import Path
 from typing import NamedTuple
 
 from tests.laws.calls import make_call
 from tests.laws.campus import LAST_DAY, TERM, run_command
-from tests.laws.course_list import WEEKDAYS, CourseList, changed_aspects, times_of
+from tests.laws.course_list import WEEKDAYS, CourseList, changed_aspects, overlap, times_of
 from tests.laws.timetable import ASPECTS, DETAILS, EXAM, PEOPLE, ROOM, SIZE, TIME, differences, section_of
 
 REASON, JSON = ("--reason", "test"), ("-o", "json")
@@ -104,6 +105,8 @@ class UseCases:
             new_options = set(listed.options) ^ set(story.options.get(section, ()))
             if new_options & {"--keep-rooms", "--apart"}:
                 aspects[section] |= {ROOM}
+            if "--apart" in new_options and any(overlap(*pair) for pair in combinations(rows, 2)):
+                aspects[section] |= set(ASPECTS)
             if "--cross-listed" in new_options and len(listed.possible_partners(section)) > 1:
                 aspects[section] |= {ROOM, SIZE, DETAILS, PEOPLE}
         if "--release-missing" in listed.options:
@@ -331,7 +334,9 @@ class UseCases:
 
     def swap_rooms(self, meeting, scope, room):
         rooms = ["".join(self._find(meeting)[0].rooms[:1]), room]
-        moved = {(each.number, each.time) for each in self._story.timetable if each.rooms == (room,)}
+        history = self._story.campus.history
+        confirmed = [each for each in self._story.timetable if history.booking_by_number(each.number).confirmed_seq]
+        moved = {(each.number, each.time) for each in confirmed if each.rooms == (room,)}
 
         def effect(meetings):
             return all(each.rooms != (room,) for each in meetings if (each.number, each.time) in moved)

@@ -36,7 +36,7 @@ from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.planning.dry_run import requirements_to_send
+from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
 from projections.rooms.planning.preview import (
     ImportedRequest,
     ImportOptions,
@@ -289,17 +289,10 @@ class BulkSubmission:
         while self._bookings_to_withdraw:
             transaction_id, faculty_id, *_, is_denied = self._bookings_to_withdraw[0]
             if is_denied:
-                principal = self._principal_for_faculty(faculty_id)
-                command = CorrectPlacements(
-                    str(uuid4()),
-                    self._term,
-                    str(principal),
-                    ROW_MISSING,
-                    dismisses=((faculty_id, transaction_id),),
+                dismissal = NO_CORRECTION._replace(
+                    transaction_id=str(uuid4()), dismisses=((faculty_id, transaction_id),)
                 )
-                answer = self._ask_primary(correction_request(command), principal)
-                if isinstance(answer, Res):
-                    self.move_refusal = answer.reason or answer.status
+                if not self._correct(dismissal, ROW_MISSING):
                     return False
             elif not self._release_allocation(transaction_id, faculty_id, ROW_MISSING):
                 return False
@@ -315,16 +308,17 @@ class BulkSubmission:
             self._steps.popleft()
         return not self._steps
 
-    def _correct(self, correction: CorrectPlacements) -> bool:
-        principal = self._principal_for_faculty((correction.amendments or correction.changes)[0].faculty_id)
-        command = correction._replace(
-            term=self._term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day, read_seq=self._read_seq
-        )
+    def _correct(self, correction: CorrectPlacements, reason: str = ROW_CHANGED) -> bool:
+        faculty_id = (correction.amendments or correction.changes or correction.dismisses)[0][0]
+        principal = self._principal_for_faculty(faculty_id)
+        command = correction._replace(term=self._term, actor=str(principal), reason=reason)
+        if not correction.dismisses:
+            command = command._replace(since=self._first_day, read_seq=self._read_seq)
         answer = self._ask_primary(correction_request(command), principal)
         if isinstance(answer, Res):
             self.move_refusal = answer.reason or answer.status
             return False
-        if isinstance(answer, TermChangeReply) and answer.receipt is not None:
+        if isinstance(answer, TermChangeReply) and answer.receipt is not None and not correction.dismisses:
             self.amendment_seqs.append(answer.receipt.seq)
         self.amended_ids.update(self._requests.keys() & {each.transaction_id for each in correction.amendments})
         for change in correction.changes:  # a later step repeats the request, to fetch its new room

@@ -12,7 +12,7 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.requirements import WHOLE_TERM
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ImportOptions
-from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 CONTINUATION_LIMIT: Final = timedelta(hours=12)
 """Long enough for any retry, and short enough that each nightly list is an import of its own."""
@@ -24,7 +24,8 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     choices = options._asdict() | {"since": options.since == WHOLE_TERM, "overruled": sorted(options.overruled)}
     digest = sha256(ascii(choices).encode())
     for request in requests:
-        row = request._asdict() | {"stated": sorted(request.stated or ())}
+        # Release 0.7.0 lacks CALENDAR_DATES, and may have made the first attempt.
+        row = request._asdict() | {"stated": sorted({*(request.stated or ())} - {CALENDAR_DATES})}
         del row["former_keys"]  # they depend on the log, which the first attempt has changed
         digest.update(ascii(row).encode())
     return digest.hexdigest()[:32]

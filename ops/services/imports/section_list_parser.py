@@ -33,7 +33,7 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import dated_spans, resolve_dates
 from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
-from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 CELL_CHARS_MAX: Final = 1_000
 
@@ -189,7 +189,7 @@ def _add_row_fields_to_request(
     notes: Diagnostics,
 ) -> ImportedRequest:
     """Add the id, dates and details of a request's rows, and which of their fields were given. Raises _InvalidField."""
-    stated = {*list_fields, *(request.stated or frozenset()) & {"seats"}}
+    stated = {*list_fields, *(request.stated or frozenset()) & {"seats", CALENDAR_DATES}}
     own_rows, calendar = rows, term.calendar
     if (requirements := request.fit or ANY).also:  # a class has the id and details of the section that names it
         own_rows = {

@@ -15,7 +15,11 @@ from projections.rooms.commands import (
     CorrectPlacements,
     Result,
 )
+from projections.rooms.decisions.blocking_requests import suitable_rooms
+from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.domain.catalog import LAB
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.origin import KEPT_LATER
 from projections.rooms.domain.periods import ALWAYS, Times, union
@@ -48,6 +52,8 @@ class BookingChanges:
         # What remains to be done, by the index of its row:
         self._amendments, self._moves = dict(comparison.origin_updates), dict[int, RoomMove]()
         self._exchanges, self._row_count = list(comparison.exchanges), len(comparison.rows)
+        self._settled_denials = comparison.settled_denials
+        self._grown: list[Amendment] = []
         self._displaced: list[int] = []
         self._refusals: dict[int, Result] = {}
         for index, row in enumerate(self._comparisons):
@@ -64,7 +70,7 @@ class BookingChanges:
     def apply(self, follows_steps: bool) -> ListPreview:
         """Amend, replace and move bookings until no further change finds a room. See `ListContext.follows_steps`."""
         can_reverse = self._dry_run.state.directory.format_level >= MOMENTS_LEVEL
-        while self._amendments or self._exchanges or self._moves:
+        while self._amendments or self._exchanges or self._moves or self._grown:
             step_count = len(self._steps)
             self._amend()
             while self._replace(moves_at_once=follows_steps):
@@ -72,6 +78,7 @@ class BookingChanges:
             self._change_rooms()
             if not follows_steps:
                 break
+            self._seat_grown_classes()
             if len(self._steps) == step_count:
                 may_release_first = can_reverse and self._preview.options.releases_missing
                 if not (may_release_first and self._replace(moves_at_once=True, may_release_first=True)):
@@ -79,6 +86,9 @@ class BookingChanges:
         for index in self._displaced:
             self._return_to_former_rooms(index)
         self._mark_unfinished_rows()
+        for index, key in self._settled_denials.items():
+            if self._rows[index].is_amended:
+                self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
         self._add_effects()
         return _with_steps(self._preview, self._steps)
 
@@ -104,8 +114,22 @@ class BookingChanges:
             for index in indexes:
                 if refusal := result.refused.get(self._amendments[index]):
                     self._refusals[index] = refusal
-                else:
-                    del self._amendments[index]
+                elif (amendment := self._amendments.pop(index)).seats:
+                    self._grown.append(Amendment(*amendment[:2], seats=amendment.seats))
+
+    def _seat_grown_classes(self) -> None:
+        """Repeat each new enrollment that found no larger room, if a later step has freed one."""
+        catalog, remaining = self._term.catalog, date_scope(self._term.calendar, self._dry_run.since).times
+        grown, self._grown, free_rooms = self._grown, [], FreeRooms(self._term)
+        for amendment in grown:
+            booking = self._dry_run.booking(*amendment[:2])
+            fit, times = booking.requirements, booking.meetings & remaining
+            if room := next((room for room in booking.rooms_during(times) if 0 < room.seats < fit.seats), None):
+                larger = suitable_rooms(catalog, booking.faculty_id, fit, is_lab=room.kind == LAB)
+                if not larger & free_rooms.free_during(times, fit.times):
+                    self._grown.append(amendment)
+                elif self._dry_run.correct(self._term.name, amendments=(amendment,)) is None:
+                    self._steps.append(NO_CORRECTION._replace(amendments=(amendment,)))
 
     def _replace(self, *, moves_at_once: bool, may_release_first: bool = False) -> bool:
         """Try the remaining replacements, and return whether any succeeded."""
@@ -239,7 +263,7 @@ def _with_steps(preview: ListPreview, steps: Sequence[CorrectPlacements | Replac
             replacements += [*((index, []) for index in others), (last, step.former)]
         elif step.changes or step.exact:
             room_changes.append(step)
-        else:
+        elif step.amendments:
             amendments.append(list(step.amendments))
     return preview._replace(
         steps=steps, amendments=amendments, replacements=replacements, room_changes=tuple(room_changes)

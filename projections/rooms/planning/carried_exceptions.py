@@ -7,6 +7,8 @@ from dataclasses import replace
 from datetime import date
 
 from projections.rooms.commands import Amendment, CorrectPlacements
+from projections.rooms.decisions.amendments import apply_amendment_or_cancel
+from projections.rooms.domain.date_scope import WHOLE
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
@@ -52,7 +54,12 @@ def corrections_for_exceptions(
     )
     originals = {meeting: series.moved_meetings.get(meeting) for meeting in sorted(wanted - actual)}
     cancelled = sorted(actual - wanted - set(originals.values()))
-    if cancelled := [meeting for meeting in cancelled if not _is_during(meeting, shared, calendar)]:
+    cancelled = [meeting for meeting in cancelled if not _is_during(meeting, shared, calendar)]
+    if cancelled == booked.meetings and not originals:  # only an exact correction can cancel every meeting
+        empty = apply_amendment_or_cancel(new.requirements, amendment._replace(cancels=True), WHOLE, calendar)
+        values = {name: value for name, value in empty._asdict().items() if value != getattr(new.requirements, name)}
+        yield NO_CORRECTION._replace(amendments=(amendment._replace(**values),), exact=True)
+    elif cancelled:
         yield NO_CORRECTION._replace(
             amendments=(amendment._replace(cancels=True),), at=_meeting_periods(cancelled, calendar)
         )

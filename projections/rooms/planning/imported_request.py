@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
+
+CALENDAR_DATES: Final = "calendar_dates"
+"""In `ImportedRequest.stated` if the list gives dates instead of weeks."""
 
 
 @added_fields("row_id", "stated", "members", later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",)])

@@ -155,6 +155,7 @@ class ListComparison:
     - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
     - `exchanges`: the groups of rows that replace bookings together
     - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
+    - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
     - `origin_updates`: by index, the amendments that only record that an unchanged row's rooms are now kept
     """
 
@@ -208,6 +209,7 @@ class ListComparison:
         self._index_bookings_outside_list(unpaired)
         replaceable = chain(unpaired, *(row.former for row in rows))
         self._replaceable = {booking.outcome.seq: booking for booking in replaceable if booking.is_active}
+        self.settled_denials: dict[int, tuple[int, str]] = {}
         self.missing_members = dict(self._find_missing_members(unpaired))
         remainders = self._remove_missing_members(rows, bookings, len(requests))
         rows += remainders
@@ -591,6 +593,8 @@ class ListComparison:
             if self._options.replaces is None and not self._list_overrides_booking(row):
                 return self._report_conflict(row, Conflict.RELEASED, [booking], changes)
         elif self._overlapping_manual_bookings(row):
+            if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
+                self.settled_denials[row.index] = booking.request.key
             return self._compare_new_row(row)
         is_dismissed = booking.outcome.seq in self._context.history.dismissed
         if is_dismissed and not fields:

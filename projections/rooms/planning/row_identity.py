@@ -13,7 +13,7 @@ from projections.rooms.domain.name_matching import course_key, normalize_name
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 _LAST_NUMBER: Final = re.compile(r"(?<!\d)\d{1,9}$")
 _LEVELS: Final = re.compile(r"\d+|\b(?:[ivx]+|\w)\b")
@@ -84,6 +84,8 @@ def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool
     """
     if not (has_same_id or booking.origin.is_beside_classes) and is_single_date(booking.request.fit or ANY):
         return False  # it came from a list of exams, and never was a course
+    if CALENDAR_DATES in (row.request.stated or ()) and is_single_date(row.origin.times):
+        return False
     weeks = (item.origin.times.weeks or ALL_WEEKS for item in (row, booking))
     short, long = sorted(weeks, key=int.bit_count)
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
