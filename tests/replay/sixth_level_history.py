@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from hashlib import sha256
 
+from projections.rooms.commands import Reserve
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised, ImportStarted
+from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.origin import KEPT, Origin
+from projections.rooms.domain.requirements import Requirements
 from tests.replay.third_level_history import OPERATOR, ROOT
 
 FILE_IMPORT = ImportStarted("import 6", "2029-1", (1,), "d6" * 16, sha256(b"program\nAlgebra\n").hexdigest())
@@ -14,3 +18,9 @@ FILE_IMPORT = ImportStarted("import 6", "2029-1", (1,), "d6" * 16, sha256(b"prog
 def add_sixth_level_history(driver):
     for change in (FormatLevelRaised(6), FILE_IMPORT):
         assert driver.do(ChangeDirectory("sixth level", change, OPERATOR, ROOT)).status == "ACCEPTED"
+    requirements = Requirements(20, hours=parse_meeting_times(["SA 08:00-10:00"]))
+    origin = Origin.of(requirements)._replace(rooms_kept=KEPT).to_stored()
+    request = Reserve(
+        "kept rooms", 1, "F1", 1, "P1", "2029-1", 1, 0, fit=requirements._replace(origin=origin), accept=True
+    )
+    assert driver.do(request).status == "ACCEPTED"

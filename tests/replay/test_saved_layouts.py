@@ -90,6 +90,11 @@ def test_stored_snapshots_of_level_6_have_the_hash_of_an_imported_file() -> None
     assert dict(history.event_summary(newest_start).body) == FILE_IMPORT._asdict()
 
 
+def test_stored_origin_of_level_6_records_that_rooms_were_kept() -> None:
+    [booking] = restored_history("rooms-kept").bookings_with_id("kept rooms")
+    assert (booking.origin.room, booking.origin.has_kept_rooms) == ("", True)
+
+
 def test_stored_event_has_its_title_in_place_of_its_program() -> None:
     history = restored_history("rooms-events")
     [event] = history.bookings_with_id("farewell")
