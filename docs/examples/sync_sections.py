@@ -18,3 +18,5 @@ for section in result.sections:
     print(section.id or section.name, section.status, *section.rooms or [section.reason])
 for missing in result.missing:
     print("released:" if missing.released else "not in the list:", missing.program, missing.group or "")
+for member in result.missing_members:
+    print("left its class:" if member.released else "not in the list:", member.name)
