@@ -93,6 +93,9 @@ class Case:
     def shares_room(self):
         return "collides" in self.text and set(self.subject[0].rooms) & set(self.subject[1].rooms)
 
+    def keeps_value(self, column):
+        return column not in self.columns and any(self.story.had_value(each, column) for each in self.sections)
+
     def listed_rows(self, section):
         return self.listed.sections.get(section, []) if self.listed else []
 
@@ -175,8 +178,10 @@ def _(case):
     return case.change.action.first and case.change.action.covers(case.subject.day)
 
 
-@allows("past", "a row's weeks may be over")
+@allows("named past", "a row's weeks may be over")
 def _(case):
+    if not case.section or case.subject.day > case.story.today:
+        return False
     is_new_request = case.aspect == TIME or case.lacked_room_that_day
     return case.listed and is_new_request and any(map(_states_weeks, case.class_rows))
 
@@ -373,7 +378,11 @@ def _(case):
 @allows("effect conflict", "the named room is unavailable")
 def _(case):
     for row in case.class_rows if "--keep-rooms" in case.options else ():
-        rooms = case.free_rooms([row], is_lab=bool(row.get("Labs")), needs=row.get("Needs"))
+        is_lab = bool(row.get("Labs")) or case.keeps_value("Labs")
+        needs = any(each.get("Needs") for each in case.class_rows) or case.keeps_value("Needs")
+        # A section's rows that name one room are one booking.
+        own = [each for each in case.class_rows if each.get("Room") == row.get("Room")]
+        rooms = case.free_rooms(own, is_lab=is_lab, needs=needs)
         if row.get("Room") and (row["Room"] not in rooms or SEATS[row["Room"]] < case.class_size):
             return True
     return False
@@ -415,7 +424,17 @@ def _(case):
 @allows("effect", "only --again retries an unchanged row that got no room")
 def _(case):
     was_denied = not all(each.rooms for each in case.change.coming(case.before))
-    rows = [{column: value for column, value in row.items() if column != "Room"} for row in case.rows]
+    known = {column for row in case.former_rows for column in row}
+    # A column that returns has changed only if it has a new value.
+    earlier = {pair for row in case.story.earlier_rows[case.section] for pair in row.items()}
+    rows = [
+        {
+            name: value
+            for name, value in row.items()
+            if name not in ("Room", "Taught with") and (name in known or (value and (name, value) not in earlier))
+        }
+        for row in case.rows
+    ]
     is_unchanged = rows and case.former_rows and changed_aspects(case.former_rows, rows) <= {DETAILS, PEOPLE}
     return was_denied and is_unchanged and "--again" not in case.options
 
@@ -429,6 +448,17 @@ def _(case):
         case.rows
     )
     return lacks_part or case.sections - case.listed.sections.keys()
+
+
+@allows("effect conflict", "without --release-missing, a move among several parts is unclear")
+def _(case):
+    for section in case.sections if case.rows and "--release-missing" not in case.options else ():
+        rows, meetings = case.listed_rows(section), [each for each in case.change.before if each.section == section]
+        booked = {each.time for each in case.change.coming(meetings)}
+        has_moved = booked != case.change.wanted_times(rows) or case.has_parallel_rows
+        if rows and meetings and has_moved and (rows[1:] or len({each.number for each in meetings}) > 1):
+            return True
+    return False
 
 
 @allows("conflict", "an import does not change a class that is over")
@@ -456,7 +486,7 @@ def _(case):
 @allows("last_list", "bookings keep the values of an omitted column")
 def _(case):
     column = {SIZE: "Students", PEOPLE: "accounts", TIME: "Weeks"}[case.aspect]
-    return column not in case.columns and any(case.story.had_value(each, column) for each in case.sections)
+    return case.keeps_value(column)
 
 
 @allows(

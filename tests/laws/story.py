@@ -201,7 +201,8 @@ class Change:
         rows = listed.sections[section]
         meetings = [each for each in self.coming(self.after, section) if each.day not in story.holidays]
         if "Weeks" not in listed.columns and story.had_value(section, "Weeks"):
-            return set()  # the booking keeps its weeks
+            # The booking keeps its weeks.
+            return set() if {each.time for each in meetings} <= self.wanted_times(rows) else {TIME}
         if {each.time for each in meetings} != self.wanted_times(rows):
             return {TIME}
         is_alone, found = partners_of({section}, self.coming(self.after)) == {section}, set()

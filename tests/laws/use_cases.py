@@ -105,8 +105,10 @@ class UseCases:
             new_options = set(listed.options) ^ set(story.options.get(section, ()))
             if new_options & {"--keep-rooms", "--apart"}:
                 aspects[section] |= {ROOM}
-            if "--apart" in new_options and any(overlap(*pair) for pair in combinations(rows, 2)):
-                aspects[section] |= set(ASPECTS)
+            # Overlapping rows may become one class or several, and each part has the details of its first row.
+            is_regrouped = aspects[section] or rows[0].keys() != story.rows[section][0].keys()
+            if is_regrouped and rows[1:]:
+                aspects[section] |= set(ASPECTS) if any(overlap(*pair) for pair in combinations(rows, 2)) else {DETAILS}
             if "--cross-listed" in new_options and len(listed.possible_partners(section)) > 1:
                 aspects[section] |= {ROOM, SIZE, DETAILS, PEOPLE}
         if "--release-missing" in listed.options:

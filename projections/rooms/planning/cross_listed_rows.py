@@ -8,6 +8,7 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.regrouping import Section, sections_of
 from projections.rooms.planning.row_changes import (
@@ -93,7 +94,9 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
         program, _, group = names[0].rpartition(" ") if requirements.group and " " in names[0] else (names[0], "", "")
         own = ImportedRequest(0, "", sections[positions[0]][0], program, 0, 0, Requirements(group=group))
         own = next((each.request for each in listed if each.names[0] == names[0]), own)
-        request = request._replace(faculty_id=own.faculty_id, program=own.program)
+        request = request._replace(
+            transaction_id=derive_next_id(request.transaction_id), faculty_id=own.faculty_id, program=own.program
+        )
         requirements = requirements._replace(group=(own.fit or ANY).group, details=(own.fit or ANY).details)
         origin = origin._replace(name="", row_id="")
     request = request._replace(fit=requirements._replace(seats=seats, also=names[1:], name=origin.name))

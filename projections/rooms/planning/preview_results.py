@@ -256,8 +256,10 @@ class ListPreview(NamedTuple):
         """The ids of the faculties whose existing requests the import changes or releases."""
         faculty_ids = {allocation.faculty_id for row in self.changed_rows for allocation in row.former}
         for step in self.steps:
-            changed = step.former if isinstance(step, Replacement) else step.amendments
-            faculty_ids.update(each.faculty_id for each in changed)
+            if isinstance(step, Replacement):
+                faculty_ids.update(part.wish.faculty_id for part in step.parts if not part.wish.line)  # it has no row
+            else:
+                faculty_ids.update(amendment.faculty_id for amendment in step.amendments)
         faculty_ids.update(member.booking.faculty_id for member in self.missing_members if member.is_removed)
         return faculty_ids | {booking.faculty_id for booking in self.withdrawn_bookings}
 

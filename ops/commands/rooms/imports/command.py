@@ -47,7 +47,7 @@ from ops.text.output_formats import JSON, TABLE
     default=None,
     help="Let rows win over changes made by hand, or add changed rows as new.",
 )
-@click.option("--release-missing", is_flag=True, help="Release sections that have left the list.")
+@click.option("--release-missing", is_flag=True, help="The list is complete: release the sections that have left it.")
 @click.option(
     "--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from others with the same sections."
 )
