@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from contextlib import contextmanager, suppress
 from itertools import count
+from operator import attrgetter
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -39,7 +41,7 @@ class LoneReplica:
         return None
 
     def stamp_at(self, seq):
-        return next(batch for batch in self.driver.batches if seq <= batch.last_seq)
+        return self.driver.batches[bisect_left(self.driver.batches, seq, key=attrgetter("last_seq"))]
 
 
 def serve(driver, peer, payload):

@@ -23,4 +23,4 @@ def add_sixth_level_history(driver):
     request = Reserve(
         "kept rooms", 1, "F1", 1, "P1", "2029-1", 1, 0, fit=requirements._replace(origin=origin), accept=True
     )
-    assert driver.do(request).status == "ACCEPTED"
+    assert (result := driver.do(request)).status == "ACCEPTED", result
