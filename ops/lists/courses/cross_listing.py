@@ -59,6 +59,8 @@ def find_cross_listed_groups(
         by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
     groups = []
     for indexes in by_times.values():
+        if len(indexes) == 1:
+            continue
         declared_pairs = list(clues.declared_pairs(indexes))
         declared_group = {index: group[0] for group in _connected_groups(declared_pairs) for index in group}
         for linked in _connected_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):

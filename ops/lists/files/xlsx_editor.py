@@ -10,11 +10,11 @@ import posixpath
 import re
 import zlib
 from collections.abc import Iterator, Mapping, Sequence
+from html import escape
 from io import BytesIO
 from shutil import copyfileobj
 from typing import Final
 from xml.etree.ElementTree import ParseError, fromstring
-from xml.sax.saxutils import escape, quoteattr
 from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
@@ -115,7 +115,7 @@ def _edit_table(xml: str, cells: SheetCells) -> str:
     prefix, ids = columns[1], list(map(int, _TABLE_COLUMN_ID.findall(columns[2])))
     titles = [cells[min(cells)][index + 1] for index in range(column_index(old[3]), column_index(new[3]))]
     added_xml = "".join(
-        f'<{prefix}tableColumn id="{number}" name={quoteattr(title)}/>'
+        f'<{prefix}tableColumn id="{number}" name="{escape(title)}"/>'
         for number, title in enumerate(titles, max(ids, default=0) + 1)
     )
     element = f'<{prefix}tableColumns count="{len(ids) + len(titles)}">{columns[2]}{added_xml}</{prefix}tableColumns>'
@@ -135,7 +135,7 @@ def _edit_row(content: str, prefix: str, number: int, texts: Mapping[int, str], 
         style = styles.setdefault(column, styles.get(column - 1, "") if is_first else "")
         start, value = (
             f'<{prefix}c r="{_column_letters(column)}{number}"{style}',
-            f"<{prefix}t>{escape(text)}</{prefix}t>",
+            f"<{prefix}t>{escape(text, quote=False)}</{prefix}t>",
         )
         inline = f'{start} t="inlineStr"><{prefix}is>{value}</{prefix}is></{prefix}c>'
         elements[column] = inline if text else f"{start}/>"
