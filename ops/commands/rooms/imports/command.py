@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 from typing import Any
 
 import click
 
+from nodes.process.preloading import import_and_freeze
 from ops.commands.rooms.imports.file_options import FileOptions
 from ops.commands.rooms.options.answer_options import answer_options
 from ops.commands.terminal.confirmation import yes_option
@@ -98,8 +100,9 @@ def import_file(
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
       aulario import courses.csv --faculty 1 --release-missing --move
     """
-    from ops.commands.rooms.imports.request_file import (
-        import_request_file,  # slow, and `aulario request` loads this module
-    )
+    # Imported here because it is slow, and `aulario request` loads this module.
+    if (module := "ops.commands.rooms.imports.request_file") not in sys.modules:
+        import_and_freeze(module)
+    from ops.commands.rooms.imports.request_file import import_request_file
 
     import_request_file(file, cluster, term, faculty_id, FileOptions(**options), output)
