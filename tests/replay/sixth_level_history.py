@@ -18,7 +18,7 @@ FILE_IMPORT = ImportStarted("import 6", "2029-1", (1,), "d6" * 16, sha256(b"prog
 def add_sixth_level_history(driver):
     for change in (FormatLevelRaised(6), FILE_IMPORT):
         assert driver.do(ChangeDirectory("sixth level", change, OPERATOR, ROOT)).status == "ACCEPTED"
-    requirements = Requirements(20, hours=parse_meeting_times(["SA 08:00-10:00"]))
+    requirements = Requirements(20, hours=parse_meeting_times(["SA 14:00-16:00"]))
     origin = Origin.of(requirements)._replace(rooms_kept=KEPT).to_stored()
     request = Reserve(
         "kept rooms", 1, "F1", 1, "P1", "2029-1", 1, 0, fit=requirements._replace(origin=origin), accept=True
