@@ -19,13 +19,13 @@ SECTIONS_PER_ROOM = 10
 @click.command(help=__doc__)
 @click.option("--sections", type=click.IntRange(1_000, 15_000), default=12_000, show_default=True)
 @click.option("--rounds", type=click.IntRange(1), default=2, show_default=True)
-def main(sections, rounds):
+def main(sections: int, rounds: int) -> None:
     sizes = sections // 10, sections
     small_s, large_s = map(min, zip(*(list(map(_measure, sizes)) for _ in range(rounds)), strict=True))
     click.echo(f"{sizes[0]} sections: {small_s:.1f} s; {sizes[1]}: {large_s:.1f} s; ratio {large_s / small_s:.1f}")
 
 
-def _measure(size):
+def _measure(size: int) -> float:
     room_count = size // SECTIONS_PER_ROOM + 1
     with opened_campus() as campus:
         names = [f"R{number}" for number in range(room_count)] + [f"S{number}" for number in range(0, room_count, 10)]
@@ -40,7 +40,7 @@ def _measure(size):
         return elapsed_s
 
 
-def _send(size, *, divides):
+def _send(size: int, *, divides: bool) -> None:
     lines = ["Faculty,Course,Section,Students,Hours,Room"]
     for number in range(size):
         room, slot = divmod(number, SECTIONS_PER_ROOM)

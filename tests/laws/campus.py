@@ -65,7 +65,7 @@ class Outcome(NamedTuple):
         return [json.loads(line) for line in self.stdout.splitlines()]
 
 
-def run_command(*words):
+def run_command(*words: object) -> Outcome:
     """Run an `aulario` command in this process. An unexpected exception is raised."""
     stdout, stderr = (TextIOWrapper(BytesIO(), "utf-8", write_through=True) for _ in range(2))
     with redirect_stdout(stdout), redirect_stderr(stderr), patch.object(sys, "stdin", StringIO()):

@@ -233,6 +233,20 @@ def _(case):
     return all((each.number, each.time) in former for each in case.subject)
 
 
+@allows("twice", "a list may overlap a request by hand that was denied, or any with --replace")
+def _(case):
+    by_hand = [each for each in case.subject if not case.story.campus.history.booking_by_number(each.number).origin]
+    is_amended = all(each.number < case.change.first_seq for each in case.subject)
+    return (
+        is_amended and any("--replace" in case.options or not each.rooms for each in by_hand) and not case.shares_room
+    )
+
+
+@allows("pages", "a closed term needs no decision, even about a meeting that has begun")
+def _(case):
+    return case.kind == "close_term" and "is not under Today" in case.text
+
+
 @allows("twice", "another faculty's booking by hand only shares a listed section's name")
 def _(case):
     one, other = (case.story.campus.history.booking_by_number(each.number) for each in case.subject)
@@ -435,6 +449,8 @@ def _(case):
         }
         for row in case.rows
     ]
+    if case.change.wanted_times(case.rows) == case.change.wanted_times(case.former_rows):  # past weeks do not count
+        rows = [{name: value for name, value in row.items() if name != "Weeks"} for row in rows]
     is_unchanged = rows and case.former_rows and changed_aspects(case.former_rows, rows) <= {DETAILS, PEOPLE}
     return was_denied and is_unchanged and "--again" not in case.options
 
@@ -459,6 +475,12 @@ def _(case):
         if rows and meetings and has_moved and (rows[1:] or len({each.number for each in meetings}) > 1):
             return True
     return False
+
+
+@allows("conflict", "a new instructor needs an account if the former one had one")
+def _(case):
+    names = {row["Instructor"] for row in case.class_rows if "Instructor" in row}
+    return case.keeps_value("accounts") and any(names - {each.details[2]} for each in case.before if each.details[2])
 
 
 @allows("conflict", "an import does not change a class that is over")

@@ -131,6 +131,11 @@ class Story:
     def _record_edit(self, change):
         if change.kind == "cancel":
             self.cancelled += [each for each in change.before if not change.has(each)]
+        elif change.kind == "release":  # a later booking of the section starts afresh
+            ended = {each.number for each in change.before if not change.has(each)}
+            self.cancelled = [
+                each for each in self.cancelled if each.number not in ended or "Released" not in change.events
+            ]
         elif change.kind == "reschedule":
             self.moved |= {(each.section, *each.time) for each in change.after if each not in change.before}
         elif change.kind == "close_room":

@@ -321,8 +321,9 @@ class BulkSubmission:
         if isinstance(answer, TermChangeReply) and answer.receipt is not None and not correction.dismisses:
             self.amendment_seqs.append(answer.receipt.seq)
         self.amended_ids.update(self._requests.keys() & {each.transaction_id for each in correction.amendments})
-        for change in correction.changes:  # a later step repeats the request, to fetch its new room
-            self.results.pop(change.transaction_id, None)
+        # A later step repeats these requests, to fetch their new rooms.
+        for _, transaction_id, *_ in (*correction.changes, *correction.amendments):
+            self.results.pop(str(transaction_id), None)
         return True
 
     def _replace(self, step: Replacement, stops_on_signals: bool) -> bool:

@@ -19,6 +19,7 @@ class ListRow:
     - `former`: the bookings that only a new request can replace, because they are divided or combined differently
     - `candidates`: the bookings of which it is unclear whether the row stands for one
     - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
+    - `leaving`: the faculty id and name of each member to remove from its cross-listed class
     """
 
     index: int
@@ -30,6 +31,7 @@ class ListRow:
     former: Sequence[TermBooking] = ()
     candidates: Sequence[TermBooking] = ()
     misread_as: TermBooking | None = None
+    leaving: Sequence[tuple[int, str]] = ()
 
     @property
     def is_unpaired(self) -> bool:

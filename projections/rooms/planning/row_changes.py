@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, hours_overlap
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.periods import Times
@@ -15,6 +16,7 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.planning.row_dates import (
     is_short_event,
+    limit_row_from_today,
     remaining_meetings,
     was_rounded_to_weeks,
     with_new_times,
@@ -101,7 +103,7 @@ class RowMerger:
             fields.append(SECTIONS)
         if row.request.faculty_id != booking.request.faculty_id:
             fields.append(FACULTY)
-        if row.origin.room and booking.origin.has_kept_rooms and booking.origin.room != row.origin.room:
+        if row.origin.room not in ("", booking.origin.room) and _has_kept_rooms(booking, row.origin.room):
             fields.append(ROOM)
         if fields and booking.is_imported and not booking.has_origin:
             if not self._corrects_rounding and was_rounded_to_weeks(row.origin.times, booking.origin.times):
@@ -303,6 +305,10 @@ class RowMerger:
         is_series = _is_series(times) and _is_series(stated_times(current))
         if is_series and DATES not in fields:
             return amendment._replace(hours=times.hours)
+        scope = date_scope(self._term.calendar, self._effective_from).for_request(current, self._term.calendar)
+        if scope.first is None and (booking.origin.replaces or current.since):
+            # The booking has not met yet, so the change would include the weeks that its predecessor had.
+            times = limit_row_from_today(times, self._term.calendar, self._effective_from)
         amendment = with_new_times(amendment, times, current, self._term.calendar, self._effective_from)
         return amendment._replace(hours=None) if is_series and HOURS not in fields else amendment
 
@@ -371,6 +377,12 @@ class RowMerger:
         with suppress(InvalidDates):
             return resolve_dates(times, week_numbering_calendar(current, self._term.calendar)).times
         return times.times
+
+
+def _has_kept_rooms(booking: TermBooking, room: str) -> bool:
+    # Older releases merged parallel classes, and recorded their named rooms only as preferences.
+    preferences = booking.outcome.fit.wishes if booking.has_origin and not booking.origin.rooms_kept else ()
+    return booking.origin.has_kept_rooms or (len(preferences) > 1 and room in preferences)
 
 
 def _is_series(times: Requirements) -> bool:

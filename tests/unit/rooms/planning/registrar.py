@@ -23,6 +23,7 @@ from ops.services.imports.errors import ImportInterrupted
 from ops.services.imports.import_preview import unreadable_row_sections
 from ops.services.imports.import_results import ImportReport
 from ops.services.imports.import_undo import plan_undo
+from ops.services.imports.list_import import with_list_choices
 from ops.services.imports.term_for_import import inherit_denied_row_origin, read_import_history, term_details
 from ops.services.imports.undo_sending import UndoPreview, send_undo
 from ops.services.plans import Actor
@@ -125,8 +126,7 @@ class Registrar:
         self, rows, header=HEADER, *, cross_listed=False, apart=False, keeps_rooms=False, faculty_ids=None, **options
     ):
         imported = self.read(header + rows, apart=apart)
-        imported = imported.with_combined_sections(imported.combinable_listings) if cross_listed else imported
-        imported = imported.with_named_rooms() if keeps_rooms else imported
+        imported = with_list_choices(imported, cross_listed=cross_listed, keep_rooms=keeps_rooms)
         machine = self.driver.machine.fresh()
         machine.restore(self.driver.machine.to_plain())
         context = ListContext(
@@ -149,6 +149,7 @@ class Registrar:
         preview, sender = self.preview(rows, header, **options), self._sender(answers_releases=releases)
         withdrawn_ids = {booking.transaction_id for booking in preview.withdrawn_bookings}
         names_before = self.names(without=withdrawn_ids)
+        names_before -= {member.name for member in preview.missing_members if member.is_removed}
         submission = BulkSubmission(preview.imported_requests, TERM, sender, preview, operator=principal(OPERATOR))
         submission.start()
         self.import_id = submission.import_id

@@ -317,7 +317,7 @@ def test_one_faculty_s_list_leaves_the_students_of_a_cross_listed_section(regist
     assert registrar.rooms() == ["Art A / Law B 59 MO 08 large"]
     assert registrar.send("1,Art,A,21,Tu 8-10,K", CLASSES, **ASKING).rows[0].conflict == Conflict.SHARED
     registrar.send("1,Bio,A,20,Fr 8-10,", CLASSES, releases_missing=True)
-    assert "Law B" in registrar.names()
+    assert registrar.names() == {"Bio A", "Law B"}
 
 
 def test_list_without_the_column_of_cross_listings_keeps_a_class_together(registrar):
