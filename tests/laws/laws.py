@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import math
+import re
+from collections import Counter
 from itertools import combinations
 from typing import NamedTuple
 
@@ -18,7 +20,7 @@ from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.visibility import UNRESTRICTED
 from tests.laws.campus import TERM, run_command
 from tests.laws.free_rooms import can_be_seated
-from tests.laws.timetable import differences
+from tests.laws.timetable import differences, partners_of
 
 MAIL = MailConfig("", "", "", domain="example.edu", language="en", faculties={1: "1@example.edu", 2: "2@example.edu"})
 ENGLISH = get_translations("en")
@@ -77,25 +79,45 @@ def mail_follows_changes(change):
     people = {person for each in (*before, *after) for person in each.people}
     for person in sorted(people | {name.removeprefix("owner:") for name in drafts if name.startswith("owner:")}):
         old, new = (
-            {(each.section, each.time, each.rooms) for each in side if person in each.people}
+            Counter((each.section, each.time, each.rooms) for each in side if person in each.people)
             for side in (before, after)
         )
         draft = drafts.get(f"owner:{person}")
         if draft and (old == new or "no change of room" in draft.body.lower()):
             section = min((name for name, _, _ in old if draft.body.startswith(name[:3])), default="")
             yield Violation(f"needless mail to {person}: {draft.body}", section, person)
-        for section, time, rooms in () if draft else sorted(old ^ new):
+        for section, time, rooms in () if draft else sorted(old.keys() ^ new.keys()):
             # A section that joins or leaves a lecturer's class changes none of their meetings.
             if not all(any(each[1:] == (time, rooms) for each in side) for side in (old, new)):
                 yield Violation(f"no mail to {person} about {section} on {time[0]}", section, person)
 
-    old, new = ({(each.number, each.time, each.rooms) for each in side if each.rooms} for side in (before, after))
-    for number in sorted({number for number, _, _ in old ^ new if number < change.first_seq}):
-        booking = history.booking_by_number(number, change.first_seq - 1)
-        if booking.confirmed_seq and f"faculty:{booking.faculty_id}" not in drafts:
-            yield Violation(
-                f"faculty {booking.faculty_id} got no mail about {booking.name}", subject=booking.faculty_id
-            )
+    yield from _mail_to_faculties(change, drafts, before, after)
+
+
+def _mail_to_faculties(change, drafts, before, after):
+    """Which booking holds a meeting is no news, and neither is a new booking."""
+    history = change.story.campus.history
+    old, new = ({(each.time, each.rooms, each.section) for each in side} for side in (before, after))
+    for side, other in ((before, after), (after, before)):
+        kept = {(each.time, each.rooms) for each in other}
+        for meeting in side:
+            if meeting.rooms and meeting.number < change.first_seq and (meeting.time, meeting.rooms) not in kept:
+                booking = history.booking_by_number(meeting.number, change.first_seq - 1)
+                if booking.confirmed_seq and f"faculty:{booking.faculty_id}" not in drafts:
+                    yield Violation(f"faculty {booking.faculty_id} got no mail about {meeting}", meeting.section)
+
+    # A booking that stays may have other news, such as its enrollment.
+    staying = {each.number for each in before} & {each.number for each in after}
+    # It is no news that a section joins or leaves a class which keeps its times and rooms.
+    shared = {(time, rooms) for time, rooms, _ in old & new}
+    lasting = {each.section for each in before} & {each.section for each in after}
+    changed = {section for time, rooms, section in old ^ new if section in lasting or (time, rooms) not in shared}
+    changed = partners_of(changed, before, after)
+    for name, draft in drafts.items():
+        for number in map(int, re.findall(r"^/\S+/(\d+)$", draft.body, re.MULTILINE)):
+            sections = {each.section for each in (*before, *after) if each.number == number}
+            if name.startswith("faculty:") and number not in staying and not sections & changed:
+                yield Violation(f"needless mail to {name}: {draft.body}", min(sections, default=""))
 
 
 def pages_work(change):

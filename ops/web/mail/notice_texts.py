@@ -54,7 +54,7 @@ def describe_notice(
     if is_replacement:
         when, rooms = _times_and_rooms(before, now, translate)
         lines.append(translate("mail.what.replaced", when=when, rooms=rooms))
-    else:
+    if not (is_replacement and is_personal):
         lines += _describe_cause(history, notice, translate, is_personal=is_personal)
     if notice.kind == notices.REQUESTED:
         lines += _describe_request(after, translate)

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from itertools import chain, product
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import chain
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.instructors import carry_instructors, handed_over_meetings, taught_meetings
 from projections.rooms.domain.moment import Moment
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import unchanged_meetings
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
-from projections.rooms.queries.denial_trace import DenialTrace, namesakes, section_keys
+from projections.rooms.queries.denial_trace import DenialTrace, find_successors, namesakes, section_keys
 from projections.rooms.queries.effects import without_ended_meetings
 from projections.rooms.queries.import_changes import section_keys_by_kind
 from projections.rooms.queries.personal_bookings import PersonalBooking, is_shown_to_instructors
+from projections.rooms.queries.replaced_meetings import changed_meetings
 
 NEW_BOOKING_EVENTS: Final = frozenset(("Confirmed", "Denied"))
 
@@ -80,7 +81,9 @@ class ChangedClasses:
         self._steps = sorted(dict.fromkeys((*self._steps, *additions)), key=lambda step: step.seq)
         added_rows = {step.after.row for step in additions}
         denials = [each for bookings, _ in self._classes() for each in bookings if each.state == DENIED]
-        for booking in namesakes(history, denials):
+        # An interrupted import may have booked the replacements before this range.
+        released = [step.after for step in self._steps if step.kind == "Released" and step.import_id]
+        for booking in chain(namesakes(history, denials), find_successors(history, released)):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
         for bookings, steps in self._classes():
@@ -102,12 +105,17 @@ class ChangedClasses:
         return [*booking.replaced_bookings, *(ended[key] for key in section_keys(booking) if key in ended)]
 
     def _join(self, bookings: Sequence[Booking]) -> None:
-        groups = [self._rows.setdefault(booking.row, {booking.row}) for booking in bookings]
-        largest = max(groups, key=len)
-        for rows in groups:
-            if rows is not largest:
-                largest |= rows
-                self._rows |= dict.fromkeys(rows, largest)
+        join_groups(self._rows, bookings)
+
+
+def join_groups(groups_by_row: dict[int, set[int]], bookings: Sequence[Booking]) -> None:
+    """Merge the groups of these bookings, so that all their rows share one set."""
+    groups = [groups_by_row.setdefault(booking.row, {booking.row}) for booking in bookings]
+    largest = max(groups, key=len)
+    for rows in groups:
+        if rows is not largest:
+            largest |= rows
+            groups_by_row |= dict.fromkeys(rows, largest)
 
 
 def _additions_to_known_sections(
@@ -115,7 +123,7 @@ def _additions_to_known_sections(
 ) -> list[BookingStep]:
     """Return the steps in which an import gives a further booking to a section that already has instructors.
 
-    A booking at the section's own times is a parallel class, which only shares its name.
+    In a list without sections, a booking at the same times is another class that only shares the course's name.
     """
     first_bookings: dict[Hashable, Booking] = {}
     for term in {step.after.term.name for step in steps}:
@@ -130,7 +138,8 @@ def _additions_to_known_sections(
         earlier = (first_bookings.get(key, step.after) for key in section_keys_by_kind(step.after))
         known = [each.at(last_seq) for each in earlier if each.row < step.after.row and not _was_made_with(each, step)]
         times = Times.of(step.after.hours)
-        if known and not any(each.state != RELEASED and times.overlaps(Times.of(each.hours)) for each in known):
+        is_parallel = any(each.state != RELEASED and times.overlaps(Times.of(each.hours)) for each in known)
+        if known and (step.after.requirements.group or not is_parallel):
             additions.append(step)
     return additions
 
@@ -179,30 +188,27 @@ class _Comparison(NamedTuple):
         account, causes = self.account, self.causes
         ended = [each for each in changes if each.after.row in ended_rows and self._meetings(each.before)]
         new = [each for each in changes if each.after.row in new_rows and self._meetings(each.after)]
-        for pair in product(ended, new):
-            if pair[0] in ended and pair[1] in new and self._cancel_out(pair):
-                ended.remove(pair[0])
-                new.remove(pair[1])
-        if ended and new:
-            for index in () if self._cancel_out(ended + new) else range(max(len(ended), len(new))):
-                change = BookingStep(ended[min(index, len(ended) - 1)].before, new[min(index, len(new) - 1)].after)
-                yield self._with_handover(change, causes, [change] if len(ended) == len(new) == 1 else [])
-        else:
-            for change in ended:
-                lost = self._meetings(change.before) - self._meetings(change.after)
-                yield ClassChange(
-                    account, change, causes, lost=lost if change.after.row in self.replaced_rows else NEVER
-                )
-            for change in new:
-                is_reinstated = change.before.state == RELEASED and not ended_rows
-                yield ClassChange(account, change, causes, NEVER if is_reinstated else self._meetings(change.after))
+        if ended:  # after an interruption, the replacements are already in force
+            continued = (each for each in changes if each.after.row not in new_rows and each.after.state == CONFIRMED)
+            new += [each for each in continued if any(old.row in ended_rows for old in each.after.replaced_bookings)]
+        is_replacement = bool(ended and new)
+        for change in changed_meetings(ended, new, self.now) if is_replacement else (*ended, *new):
+            before, after = change
+            if before.row != after.row:
+                yield ClassChange(account, change, causes)
+            elif after.row in ended_rows:
+                lost = self._meetings(before) - self._meetings(after)
+                yield ClassChange(account, change, causes, lost=lost if after.row in self.replaced_rows else NEVER)
+            else:
+                is_reinstated = before.state == RELEASED and not ended_rows
+                yield ClassChange(account, change, causes, NEVER if is_reinstated else self._meetings(after))
         for before, after in changes:
             own = [step for step in causes if step.after.row == after.row]
             if own and after.row not in ended_rows and after.row not in new_rows:
-                yield self._with_handover(BookingStep(before.at(own[0].seq - 1), after), own, own)
+                yield self._with_handover(BookingStep(before.at(own[0].seq - 1), after), own)
 
-    def _with_handover(self, change: BookingStep, causes: list[BookingStep], steps: list[BookingStep]) -> ClassChange:
-        if not any(_is_handover(self.history, step) for step in steps):
+    def _with_handover(self, change: BookingStep, causes: list[BookingStep]) -> ClassChange:
+        if not any(_is_handover(self.history, step) for step in causes):
             return ClassChange(self.account, change, causes)
         before, after = change
         state = Booking.to_state(after)  # with the meetings of all instructors
@@ -217,18 +223,6 @@ class _Comparison(NamedTuple):
 
     def _meetings(self, booking: Booking) -> Times:
         return without_ended_meetings(booking.to_state(), self.now).meetings
-
-    def _cancel_out(self, changes: Sequence[BookingStep]) -> bool:
-        return self._timetable(each.before for each in changes) == self._timetable(each.after for each in changes)
-
-    def _timetable(self, bookings: Iterable[Booking]) -> dict[int | None, Times]:
-        """Return the coming times in each room, and all of them under None."""
-        parts = defaultdict[int | None, list[Times]](list)
-        for booking in bookings:
-            parts[None].append(meetings := self._meetings(booking))
-            for room, times, _ in booking.placements:
-                parts[room].append(times & meetings)
-        return {room: union(times) for room, times in parts.items() if any(times)}
 
 
 def _rows_in_force(bookings: Sequence[Booking]) -> set[int]:

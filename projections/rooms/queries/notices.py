@@ -23,10 +23,13 @@ from projections.rooms.queries.class_changes import (
     NEW_BOOKING_EVENTS,
     ChangedClasses,
     ClassChange,
+    join_groups,
     may_concern_instructors,
 )
+from projections.rooms.queries.denial_trace import find_successors
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
-from projections.rooms.queries.personal_bookings import is_shown_to_instructors, personal_step
+from projections.rooms.queries.personal_bookings import is_shown_to_instructors, limited_to, personal_step
+from projections.rooms.queries.replaced_meetings import changed_meetings
 
 FACULTY_PREFIX: Final = "faculty:"
 OWNER_PREFIX: Final = "owner:"
@@ -65,11 +68,14 @@ class Notice(NamedTuple):
 def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict[str, list[Notice]]:
     """Return the notices about the events `first_seq` to `last_seq`, by recipient in sorted order."""
     causes_by_booking = defaultdict[tuple[str, int], list[BookingStep]](list)
+    faculty_causes = defaultdict[int, list[BookingStep]](list)
     classes = ChangedClasses(history, last_seq)
     for seq in range(first_seq, last_seq + 1):
         for recipient, step in addressed_steps(history, seq):
             if recipient == _INSTRUCTORS:
                 classes.add(step)
+            elif recipient.startswith(FACULTY_PREFIX):
+                faculty_causes[step.after.row].append(step)
             else:
                 causes_by_booking[recipient, step.after.row].append(step)
 
@@ -77,6 +83,11 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
     for (recipient, _), causes in causes_by_booking.items():
         if notice := _build_notice(causes, last_seq, now):
             notices[recipient].append(notice)
+    for notice in _build_faculty_notices(history, faculty_causes, last_seq):
+        before, after = notice.change
+        # A section that leaves a cross-listed class returns to its own faculty.
+        for faculty_id in {before.faculty_id, (after if len(after.names) < len(before.names) else before).faculty_id}:
+            notices[f"{FACULTY_PREFIX}{faculty_id}"].append(notice)
     for change in classes.compare():
         if notice := _build_instructor_notice(history, change, now):
             notices[f"{OWNER_PREFIX}{change.account}"].append(notice)
@@ -87,7 +98,14 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
     """Return whether an event can cause, alter or cancel a notice. Most programs' requests cannot."""
     if (event_type := history.event_type(seq)) in _CHANGE_EVENTS:
         return True
-    return history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq))
+    if history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq)):
+        return True
+    return event_type == "Confirmed" and _is_replacement(history, history.subjects[seq - 1])
+
+
+def _is_replacement(history: RequestHistory, row: int) -> bool:
+    requirements = history.parameters_of(row).fit
+    return requirements is not None and "replaces" in dict(requirements.origin)
 
 
 def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:
@@ -109,14 +127,45 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
         if may_concern_instructors(history, step):
             yield _INSTRUCTORS, step
         is_new_request = event_type == "Reserved" and booking.is_pending_request
-        if is_new_request or (
-            is_change and booking.confirmed_seq and (is_operator(step.actor) or is_by_instructor(step))
-        ):
+        # The range must begin before a replacement gets its temporary room.
+        is_new_part = event_type == "Confirmed" and _is_replacement(history, booking.row) and step.import_id
+        is_by_others = is_change and booking.confirmed_seq and (is_operator(step.actor) or is_by_instructor(step))
+        if is_new_request or is_new_part or is_by_others:
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
 
 
 def is_by_instructor(step: BookingStep) -> bool:
     return step.role == REQUESTER_ROLE and owner_of(step.person or "") != step.after.owner
+
+
+def _build_faculty_notices(
+    history: RequestHistory, causes_by_row: dict[int, list[BookingStep]], last_seq: int
+) -> Iterator[Notice]:
+    """Yield a notice for each changed booking, but compare those that replace each other by their meetings."""
+    now, groups = history.moment(last_seq), {row: {row} for row in causes_by_row}
+    steps = chain.from_iterable(causes_by_row.values())
+    former = [step.after for step in steps if step.kind == "Reinstated" or (step.kind == "Released" and step.import_id)]
+    for booking in find_successors(history, former):
+        if booking.number <= last_seq:
+            join_groups(groups, [booking, *booking.replaced_bookings])
+    for rows in (sorted(group) for row, group in groups.items() if row == min(group)):
+        # A replacement's temporary room is no news, nor is its withdrawal if another part gets no room.
+        existing = [row for row in rows if row in causes_by_row and causes_by_row[row][0].kind != "Confirmed"]
+        if existing and len(rows) > 1:
+            causes = sorted((step for row in rows for step in causes_by_row.get(row, ())), key=lambda step: step.seq)
+            ended, new = [], []
+            for row in rows:
+                before, after = history.booking(row, causes[0].seq - 1), history.booking(row, last_seq)
+                if after.state == CONFIRMED:
+                    new.append(BookingStep(before if before.confirmed_seq else limited_to(before, NEVER), after))
+                elif before.state == CONFIRMED and row in existing:
+                    ended.append(BookingStep(before, after))
+            if ended and new:
+                causes = [step for step in causes if step.kind != "Confirmed"]
+                for change in changed_meetings(ended, new, now):
+                    yield Notice(CHANGED if change.after.state == CONFIRMED else CANCELLED, change, causes)
+                existing = [before.row for before, _ in new if before.state == CONFIRMED and before.row in existing]
+        yield from filter(None, (_build_notice(causes_by_row[row], last_seq, now) for row in existing))
 
 
 def _build_instructor_notice(history: RequestHistory, class_change: ClassChange, now: Moment) -> Notice | None:

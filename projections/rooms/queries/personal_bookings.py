@@ -54,6 +54,12 @@ class PersonalBooking(Booking):
         return state.dated_times(state.meetings - self.dropped_times).occurrences()
 
 
+def limited_to(booking: Booking, times: Times) -> PersonalBooking:
+    """Return a booking, or a person's view of it, with only the meetings in `times`."""
+    account = booking.account if isinstance(booking, PersonalBooking) else booking.owner
+    return PersonalBooking(booking, account, ALWAYS - times)
+
+
 def personal_step(step: BookingStep, account: str) -> BookingStep:
     return BookingStep(PersonalBooking(step.before, account), PersonalBooking(step.after, account))
 

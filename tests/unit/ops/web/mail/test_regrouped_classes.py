@@ -1,0 +1,186 @@
+"""The mail and the feeds after an import divides or combines classes."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from pathlib import Path
+
+import pytest
+from icalendar import Calendar
+
+from ops.services.calendars.calendar_files import render_feed_calendar
+from ops.services.calendars.calendar_sections import PERSON, PROGRAM, ROOM, select_feed_sections
+from ops.web.mail.messages import draft_messages
+from projections.rooms.commands import Reserve
+from projections.rooms.domain.meeting_times import parse_meeting_times
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.queries.notices import addressed_steps, may_affect_notices
+from tests.laws.campus import OPENING_TIME, SEATS, TERM, opened_campus, run_command
+from tests.laws.laws import MAIL
+from tests.laws.memory_server import MemoryConnection
+from tests.laws.timetable import read_timetable
+
+pytestmark = pytest.mark.slow
+
+ANA, BO = "ana@example.edu", "bo@example.edu"
+TO_ANA, TO_BO, TO_FACULTY = f"owner:{ANA}", f"owner:{BO}", "faculty:1"
+
+
+def row(course="Art", hours="Tu Th 8-10", room="Medium", account=ANA, students=10, faculty=1):
+    return f"{faculty},{course},01,{hours},{room},{account},{students}"
+
+
+WHOLE, TUESDAY = row(), row(hours="Tu 8-10")
+DIVIDED = TUESDAY, row(hours="Th 8-10", room="Large")
+
+
+@pytest.fixture(params=[OPENING_TIME, "2035-09-19 12:00"], ids=["before the term", "running term"])
+def term(request):
+    with opened_campus() as campus:
+        yield Term(campus, request.param)
+
+
+class Term:
+    """The first list arrives before the term, and all later commands at `now`."""
+
+    def __init__(self, campus, now):
+        self.campus, self.now = campus, now
+
+    def send(self, *rows, status=0):
+        Path("list.csv").write_text("\n".join(["Faculty,Course,Section,Hours,Room,accounts,Students", *rows]))
+        return self.run("import", "list.csv", "--keep-rooms", "--cross-listed", "--release-missing", status=status)
+
+    def run(self, *words, status=0):
+        """Run a command, check the feeds, and return the mail about the range that the sender would choose."""
+        first_seq = self.campus.history.seq + 1
+        outcome = run_command(*words, "--yes")
+        assert outcome.status == status, outcome
+        history = self.campus.connect(self.now).history
+        self.check_feeds()
+        self.events = {seq: history.event_type(seq) for seq in range(first_seq, history.seq + 1)}
+        addressed = [seq for seq in self.events if any(addressed_steps(history, seq))]
+        last_seq = max(seq for seq in self.events if may_affect_notices(history, seq))
+        return self.mail(addressed[0], last_seq) if addressed else {}
+
+    def mail(self, first_seq, last_seq):
+        drafts = draft_messages(self.campus.history, MAIL, first_seq, last_seq)
+        return {recipient: draft.body for recipient, draft in drafts.items()}
+
+    def check_feeds(self):
+        history = self.campus.history
+        timetable = read_timetable(history)
+        for kind, names in ((PERSON, (ANA, BO)), (ROOM, SEATS), (PROGRAM, ("Art", "Bio"))):
+            for name in names:
+                feed = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, kind, name), name))
+                shown = Counter(event["DTSTART"].dt.date() for event in feed.walk("VEVENT"))
+                own = [each for each in timetable if name in (*each.people, *each.rooms, each.section[:3])]
+                assert shown == Counter(day for day, _ in {(each.day, each.rooms) for each in own}), name
+
+
+def summarize(mail):
+    """Return the weekdays, rooms and kinds of change that each message names, in order."""
+    words = r"\b(?:Mon|Tue|Wed|Thu|Fri|Small|Medium|Large|Previously|Cancelled|no longer|now)\b"
+    return {recipient: " ".join(re.findall(words, body)) for recipient, body in mail.items()}
+
+
+def to_both(summary):
+    return {TO_ANA: summary, TO_FACULTY: summary}
+
+
+def test_division_and_its_undo_name_only_the_day_that_moves(term):
+    term.send(WHOLE)
+    mail = term.send(*DIVIDED)
+    assert summarize(mail) == to_both("Thu Large Previously Thu Medium")
+    assert "Changed by" in mail[TO_FACULTY]
+    assert summarize(term.run("undo-import")) == to_both("Thu Medium Previously Thu Large")
+
+
+def test_joining_and_its_undo_name_only_the_day_that_moves(term):
+    term.send(*DIVIDED)
+    assert summarize(term.send(WHOLE)) == to_both("Thu Medium Previously Thu Large")
+    assert summarize(term.run("undo-import")) == to_both("Thu Large Previously Thu Medium")
+
+
+def test_lecturer_of_the_day_that_stays_gets_no_mail(term):
+    term.send(row(hours="Tu 8-10", account=BO), row(hours="Th 8-10"))
+    mail = term.send(row(hours="Tu 8-10", account=BO), DIVIDED[1])
+    assert summarize(mail) == to_both("Thu Large Previously Thu Medium")
+
+
+def test_division_names_the_day_that_it_drops_and_its_undo_adds(term):
+    term.send(row(hours="Tu Th Fr 8-10"))
+    assert summarize(term.send(*DIVIDED)) == {
+        TO_ANA: "no longer Fri Thu Large Previously Thu Medium",
+        TO_FACULTY: "Fri Medium Cancelled Thu Large Previously Thu Medium",
+    }
+    assert summarize(term.run("undo-import")) == {
+        TO_ANA: "Thu Medium Previously Thu Large now Fri Medium",
+        TO_FACULTY: "Thu Medium Previously Thu Large Fri Fri Medium",
+    }
+
+
+def test_cross_listing_and_separating_concern_only_the_section_that_moves(term):
+    apart = WHOLE, row("Bio", room="Large", account=BO, faculty=2)
+    term.send(*apart)
+    mail = term.send(WHOLE, row("Bio", account=BO, faculty=2))
+    assert summarize(mail) == dict.fromkeys((TO_BO, "faculty:2"), "Tue Thu Medium Previously Tue Thu Large")
+    recipients = TO_BO, "faculty:2", TO_FACULTY  # the shared booking was the first faculty's
+    assert summarize(term.send(*apart)) == dict.fromkeys(recipients, "Tue Thu Large Previously Tue Thu Medium")
+
+
+def test_member_that_leaves_or_returns_concerns_only_its_lecturer(term):
+    term.send(WHOLE, row("Bio", account=BO))
+    assert summarize(term.send(WHOLE)) == {TO_BO: "no longer Tue Thu"}
+    assert summarize(term.run("undo-import")) == {TO_BO: "now Tue Thu Medium"}
+
+
+def test_member_that_moves_to_other_days_is_not_cancelled(term):
+    term.send(WHOLE, row("Bio"))
+    assert summarize(term.send(WHOLE, row("Bio", "Mo 8-10"))) == to_both("Mon Medium Previously Tue Thu Medium")
+
+
+def test_parallel_class_concerns_only_its_lecturer(term):
+    term.send(WHOLE)
+    parallel = row(room="Small", account=BO)
+    assert summarize(term.send(WHOLE, parallel)) == {TO_BO: "now Tue Thu Small"}
+    assert summarize(term.send(*DIVIDED, parallel)) == to_both("Thu Large Previously Thu Medium")
+
+
+@pytest.mark.parametrize("account", [ANA, ""])
+def test_releasing_first_sends_no_mail(term, account):
+    art = row(room="Large", students=60, account=account)
+    term.send(art)
+    assert term.send(art, row("Bio", room="Large", account=account)) == {}
+    assert "Denied" in term.events.values()
+    assert term.run("undo-import") == {}
+
+
+def test_temporary_room_is_not_mailed_in_a_term_without_accounts(term):
+    term.send(row(account=""))
+    assert term.send(row(account=""), row("Bio", account="")) == {}
+    assert "Corrected" in term.events.values()
+
+
+def test_release_after_an_interruption_is_no_cancellation(term):
+    term.send(WHOLE)
+    term.send(*DIVIDED)
+    [seq] = (seq for seq, kind in term.events.items() if kind == "Released")
+    summaries = summarize(term.mail(seq, max(term.events)))
+    assert summaries.keys() == {TO_ANA, TO_FACULTY}
+    assert all("Thu Large Previously Thu Medium" in text and "Cancelled" not in text for text in summaries.values())
+
+
+def test_reversed_replacement_sends_no_mail(term, monkeypatch):
+    term.send(row(students=40))
+    first_seq = term.campus.history.seq
+
+    def take_fridays_rooms(_request):
+        if term.campus.history.seq > first_seq:
+            requirements = Requirements(40, hours=parse_meeting_times(["FR 08:00-10:00"]))
+            term.campus.driver.do(Reserve("rival", 2, "Arts", 0, "Rival", TERM, 2, 0, fit=requirements, accept=True))
+
+    monkeypatch.setattr(MemoryConnection, "before_call", staticmethod(take_fridays_rooms))
+    parts = row(hours="Tu 8-10", students=40), row(hours="Th Fr 8-10", room="Large", students=40)
+    assert term.send(*parts, status=1) == {}
+    assert "Released" in term.events.values()
