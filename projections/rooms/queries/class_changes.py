@@ -126,11 +126,13 @@ def _additions_to_known_sections(
     In a list without sections, a booking at the same times is another class that only shares the course's name.
     """
     first_bookings: dict[Hashable, Booking] = {}
+    # An import does not add to its own bookings, which in a first import are all of them.
+    own_rows = {step.after.row for step in steps} if len({step.import_id for step in steps}) == 1 else set()
     for term in {step.after.term.name for step in steps}:
         names = (name for step in steps for name in step.after.registered_names)
         renamed = (booking for booking in history.revised_bookings(term) if booking.requirements.name)
         for booking in chain(renamed, history.bookings_with_names(term, names, after=0)):
-            for key in section_keys_by_kind(booking):
+            for key in () if booking.row in own_rows else section_keys_by_kind(booking):
                 if key not in first_bookings and booking.at(steps[0].seq).requirements.instructors:
                     first_bookings[key] = booking
     additions = []

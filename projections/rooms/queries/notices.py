@@ -186,7 +186,7 @@ def _was_ended_by_recipient(booking: Booking, causes: list[BookingStep]) -> bool
 
 
 def _changes_meetings(change: BookingStep, now: Moment) -> bool:
-    effects = net_effect(change, now), effect_of_new_dates(change, now)
+    effects = (compare(change, now) for compare in (net_effect, effect_of_new_dates))
     return any(effect.removed or effect.added or effect.moved for effect in effects)
 
 
