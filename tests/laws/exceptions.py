@@ -11,7 +11,7 @@ from datetime import timedelta
 from itertools import combinations, permutations
 from typing import NamedTuple
 
-from tests.laws.campus import SEATS
+from tests.laws.campus import SEATS, TERM
 from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
 from tests.laws.free_rooms import free_rooms
 from tests.laws.story import UNDOS
@@ -46,7 +46,8 @@ def known_fault(laws, reason, *, ends_history=True):
 class Case:
     """A violation and its step. For an import, `rows` are the section's, and `former_rows` those that it had before."""
 
-    def __init__(self, change, violation):
+    def __init__(self, change, violation, law):
+        self.law = law
         self.change, self.story, self.kind, self.step = change, change.story, change.kind, change.step
         self.text, self.section, self.subject = violation
         self.aspect = getattr(self.subject, "aspect", self.subject)
@@ -147,6 +148,31 @@ def _(case):
     return case.listed and case.sections & case.listed.sections.keys() - case.story.followed
 
 
+@allows("named", "a refused or undone regrouping is retried")
+def _(case):
+    if not case.listed or not (case.rows[1:] or len(case.sections) > 1):
+        return False
+    is_replaced = any(each.number >= case.change.first_seq for each in case.after)
+    may_differ = case.aspect != TIME or case.has_parallel_rows
+    return is_replaced and may_differ and case.sections & case.story.unfinished
+
+
+@allows("named", "a changed row is requested again although its denial was dismissed")
+def _(case):
+    history = case.story.campus.history
+    denials = (each.at(case.change.first_seq - 1) for each in history.bookings(TERM, ["denied"]))
+    is_dismissed = any(each.dismissed_seq and case.section[:3] == each.name[:3] for each in denials)
+    return case.rows and case.was_edited and is_dismissed and case.change.action.aspects[case.section]
+
+
+@allows("again", "without a column that divided a section, its rows are divided like its latest bookings")
+def _(case):
+    has_parts = any(
+        len({each.number for each in case.change.before if each.section == name}) > 1 for name in case.sections
+    )
+    return has_parts and any(map(case.keeps_value, ("Students", "Weeks", "Labs", "Needs")))
+
+
 @allows("named", "--replace overrides edits by hand")
 def _(case):
     return "--replace" in case.options and case.was_edited
@@ -183,7 +209,7 @@ def _(case):
     if not case.section or case.subject.day > case.story.today:
         return False
     is_new_request = case.aspect == TIME or case.lacked_room_that_day
-    return case.listed and is_new_request and any(map(_states_weeks, case.class_rows))
+    return case.listed and is_new_request and (any(map(_states_weeks, case.class_rows)) or case.keeps_value("Weeks"))
 
 
 @allows("past", "imports and new bookings include all of today")
@@ -212,6 +238,16 @@ def _(case):
     )
 
 
+@allows("cancelled", "a cancellation does not pass to an unrelated booking of the section")
+def _(case):
+    if any(each.number == case.subject.number and each.day == case.subject.day for each in case.after):
+        return False
+    booking = case.booking_before(case.subject)
+    if case.listed:
+        return not booking.origin or booking.faculty_id not in {row["Faculty"] for row in case.listed.rows}
+    return case.kind != "undo_import"
+
+
 @allows("cancelled", "a new parallel group has no cancellations")
 def _(case):
     return case.listed and case.has_parallel_rows
@@ -236,10 +272,13 @@ def _(case):
 @allows("twice", "a list may overlap a request by hand that was denied, or any with --replace")
 def _(case):
     by_hand = [each for each in case.subject if not case.story.campus.history.booking_by_number(each.number).origin]
-    is_amended = all(each.number < case.change.first_seq for each in case.subject)
-    return (
-        is_amended and any("--replace" in case.options or not each.rooms for each in by_hand) and not case.shares_room
-    )
+    is_overruled = "--replace" in case.options and all(each.number < case.change.first_seq for each in case.subject)
+    return any(is_overruled or not each.rooms for each in by_hand) and not case.shares_room
+
+
+@allows("twice", "a part that was moved by hand may overlap another part")
+def _(case):
+    return case.rows[1:] and TIME in case.story.edits[case.section] and not case.shares_room
 
 
 @allows("pages", "a closed term needs no decision, even about a meeting that has begun")
@@ -370,9 +409,10 @@ def _(case):
     return case.was_edited
 
 
-@allows("effect last_list", "no room is free for the row")
+@allows("effect complete last_list", "no room is free for the row")
 def _(case):
-    if not case.rows:
+    # A missing member stays in a class whose change is refused, but a listed section must never vanish.
+    if not case.class_rows or (case.rows and case.law == "complete"):
         return False
     rows, history = case.class_rows, case.story.campus.history
     meetings = [each for each in (*case.change.before, *case.change.after) if each.section in case.sections]
@@ -396,7 +436,9 @@ def _(case):
         needs = any(each.get("Needs") for each in case.class_rows) or case.keeps_value("Needs")
         # A section's rows that name one room are one booking.
         own = [each for each in case.class_rows if each.get("Room") == row.get("Room")]
-        rooms = case.free_rooms(own, is_lab=is_lab, needs=needs)
+        # Another part of the section, even an absent one, may be in the room.
+        is_whole = not any(one.overlaps(*other.time) for one, other in combinations(case.after, 2))
+        rooms = case.free_rooms(own, is_lab=is_lab, needs=needs, is_own_room_free=is_whole)
         if row.get("Room") and (row["Room"] not in rooms or SEATS[row["Room"]] < case.class_size):
             return True
     return False
@@ -452,6 +494,15 @@ def _(case):
     if case.change.wanted_times(case.rows) == case.change.wanted_times(case.former_rows):  # past weeks do not count
         rows = [{name: value for name, value in row.items() if name != "Weeks"} for row in rows]
     is_unchanged = rows and case.former_rows and changed_aspects(case.former_rows, rows) <= {DETAILS, PEOPLE}
+    # Another part of the section may have changed.
+    denied = [each for each in case.change.coming(case.after) if not each.rooms]
+    own = [row for row in rows if any(each.time in times_of_row(row) and each in case.before for each in denied)]
+    if case.aspect == ROOM and case.rows[1:] and own:
+        is_unchanged = is_unchanged or any(
+            changed_aspects([old], [row]) <= {DETAILS, PEOPLE}
+            for row in own
+            for old in case.story.earlier_rows[case.section]
+        )
     return was_denied and is_unchanged and "--again" not in case.options
 
 
@@ -463,6 +514,7 @@ def _(case):
     lacks_part = has_parts and {each.time for each in case.change.coming(case.before)} > case.change.wanted_times(
         case.rows
     )
+    lacks_part = lacks_part or len({each.number for each in case.change.coming(case.before)}) > len(case.rows)
     return lacks_part or case.sections - case.listed.sections.keys()
 
 
@@ -483,12 +535,25 @@ def _(case):
     return case.keeps_value("accounts") and any(names - {each.details[2]} for each in case.before if each.details[2])
 
 
+@allows("effect conflict last_list", "a row that is over does not replace a booking that has met", ends_history=True)
+def _(case):
+    if not case.rows or case.change.wanted_times(case.rows):
+        return False
+    bookings = list(map(case.booking_before, case.before))
+    identities = {(row["Faculty"], bool(row.get("Labs"))) for row in case.rows}
+    return len(case.sections) > 1 or any(
+        (each.faculty_id, bool(each.parameters.labs)) not in identities for each in bookings
+    )
+
+
 @allows("conflict", "an import does not change a class that is over")
 def _(case):
     return case.before and not case.change.coming(case.before)
 
 
-@allows("effect conflict last_list", "a row with a new name and new times may be another course")
+@allows(
+    "mail effect conflict last_list", "a row with a new name and new times may be another course", ends_history=True
+)
 def _(case):
     coming = case.change.coming(case.before)
     has_new_name = case.rows and any(not each.details[0].startswith(case.rows[0]["Course"] + " ") for each in coming)
@@ -521,6 +586,7 @@ def _(case):
     name = case.section.removesuffix(" exam")
     are_short = [is_short(row) for row in (*listed.get(name, ()), *case.story.earlier_rows[name])]
     is_mixed_up = f"{name} exam" in (*listed, *case.story.rows) or not all(are_short) or (listed and not case.rows)
+    is_mixed_up = is_mixed_up or (listed and any(not case.booking_before(each).origin for each in case.before))
     has_only_short_rows = listed and "Date" not in case.columns and all(map(is_short, case.listed.rows))
     return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
 

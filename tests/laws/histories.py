@@ -91,7 +91,7 @@ class History:
             for law in laws:
                 self.story.campus.connect()  # the previous law may have worked on a copy
                 for violation in ALL_LAWS[law](change):
-                    self._judge(law, Case(change, violation))
+                    self._judge(law, Case(change, violation, law))
                     if self._is_over:
                         return
         except Exception:  # noqa: BLE001 - any exception is a finding

@@ -37,6 +37,7 @@ class Story:
     - `undoable`: the latest import, and the latest correction
     - `earlier_rows`: by section, all rows that it ever had
     - `waived_rooms`: by section, the rooms that its rows named when a list began to keep rooms, and still name
+    - `unfinished`: the sections whose latest list had a refused row, or was undone
     - `taught`: the sections that ever had an instructor, each with its faculty
     """
 
@@ -45,7 +46,7 @@ class Story:
         self.rows, self.options, self.kinds, self.followed = {}, {}, {}, set()
         self.edits, self.displaced, self.earlier_rows = defaultdict(set), defaultdict(set), defaultdict(list)
         self.cancelled, self.moved, self.undoable = [], set(), {}
-        self.waived_rooms = defaultdict(set)
+        self.waived_rooms, self.unfinished = defaultdict(set), set()
         self.taught, self.has_rules, self.offer_ids = set(), False, set()
 
     @property
@@ -97,6 +98,7 @@ class Story:
             self._record_edit(change)
         if kind in UNDOS:
             self.followed -= changed
+            self.unfinished |= {each.section for each in {*change.before} ^ {*change.after}}
         if kind == "undo_import" and change.events:
             self.undoable["import"] = self.undoable["import"]._replace(is_partial=True)
         if "Corrected" in change.events and not change.lecturer:
@@ -110,6 +112,9 @@ class Story:
         self.timetable = change.after
 
     def _record_list(self, change, listed):
+        self.unfinished -= listed.sections.keys()
+        if any(row["change"] in ("unplaced", "conflicting") for row in change.outcome.rows):
+            self.unfinished |= listed.sections.keys()
         for section, rows in listed.sections.items():
             if not change.deviations(section):
                 self.followed.add(section)

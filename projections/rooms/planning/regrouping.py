@@ -119,8 +119,9 @@ class Regrouping:
                 same_id = rows_by_id.get(self._ids.stable_id(booking), []) if position == 0 else []
                 # An id that several sections share identifies none.
                 if all(row.names[0] == same_id[0].names[0] for row in same_id):
-                    renamed = (row for row in same_id if is_renamed(row, booking, has_stable_id=True))
-                    successors[section].update(self._sections[row][0] for row in renamed)
+                    for row in same_id:
+                        if _meetings(row).overlaps(_meetings(booking)) or is_renamed(row, booking, has_stable_id=True):
+                            successors[section].add(self._sections[row][0])
         new_names = {section: min(found) for section, found in successors.items() if len(found) == 1}
         for booking in bookings:
             self._sections[booking] = [new_names.get(section, section) for section in sections_of(booking)]

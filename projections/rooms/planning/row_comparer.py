@@ -105,8 +105,6 @@ class RowComparer:
         if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
             return comparison
         self._pairing.paired.update(left_over)
-        if row.booking.is_interrupted:
-            comparison = comparison._replace(request=self._new_request(row, [row.booking, *left_over]))
         return comparison._replace(former=[*comparison.former, *left_over])
 
     def may_amend(self, booking: TermBooking) -> bool:
@@ -148,7 +146,9 @@ class RowComparer:
     def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
         earlier = replaced or self._withdrawn_by_row.get(row.index, ())
         row = with_kept_values(row, earlier) if earlier else row
-        replaces = tuple(booking.outcome.seq for booking in replaced)
+        # The request also succeeds the bookings that were released for an interrupted attempt.
+        released = [seq for booking in replaced if booking.is_interrupted for seq in booking.origin.replaces]
+        replaces = tuple(dict.fromkeys((*(booking.outcome.seq for booking in replaced), *released)))
         requirements, origin = row.request.fit or ANY, row.origin._replace(replaces=replaces)
         # A list without accounts removes none, but an ended booking's accounts do not pass to another instructor.
         sources = [each.outcome.fit for each in earlier if each.is_active or not _names_other_instructor(row, each)]
