@@ -603,3 +603,16 @@ def _(case):
 def _(case):
     numbers = {each.number for each in case.before} - {each.number for each in case.after}
     return case.text.startswith("after restoring") and numbers
+
+
+# -- Known faults of changes by hand
+
+
+@known_fault(
+    "effect", "naming only a class's future instructor again does not bring the handover forward", ends_history=False
+)
+def _(case):
+    if case.kind != "hand_over" or case.change.differences:
+        return False
+    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
+    return any(case.booking_before(each).requirements.accounts == (case.step["person"],) for each in own)

@@ -21,9 +21,8 @@ from projections.rooms.planning.regrouping import (
     Exchange,
     Section,
     connected_groups,
-    has_exceptions,
+    find_edits,
     sections_of,
-    would_lose_exceptions,
 )
 from projections.rooms.planning.returning_rows import ReleasedSections
 from projections.rooms.planning.row_changes import (
@@ -197,7 +196,8 @@ class ListComparison:
                 replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)
         for group in connected_groups(replaced):
             bookings_in_force = list({each: None for row in group for each in replaced[row] if each.is_active})
-            is_edited = any(map(self._is_edited, bookings_in_force))
+            is_corrected = any(map(self._merger.corrected_fields, bookings_in_force))
+            is_edited, loses_edits = find_edits(group, bookings_in_force, self._term, self._options.since)
             # A part that is over needs no request, and must not stop the others.
             past = [row for row in group if compared[row.index].conflict == Conflict.TERM_OVER]
             going_on = {booking for row in group if row not in past for booking in replaced[row]}
@@ -207,11 +207,10 @@ class ListComparison:
             is_protected = any(row.former for row in group) and not any(
                 map(self._comparer.list_overrides_booking, group)
             )
-            if is_protected and (is_edited or would_lose_exceptions(group, bookings_in_force)):
+            if is_protected and (is_corrected or loses_edits):
                 conflict = conflict or Conflict.CORRECTED
             if conflict is None:
-                is_edited = is_edited or any(map(has_exceptions, bookings_in_force))
-                self.exchanges.append(Exchange(sorted(row.index for row in group), is_edited))
+                self.exchanges.append(Exchange(sorted(row.index for row in group), is_edited or is_corrected))
                 continue
             for row in group:
                 comparison = compared[row.index]
@@ -221,11 +220,6 @@ class ListComparison:
                     compared[row.index] = self._comparer.report_conflict(
                         row, conflict, replaced[row], comparison.changes
                     )
-
-    def _is_edited(self, booking: TermBooking) -> bool:
-        rooms = booking.rooms(self._term, self._options.since)
-        has_room_for_some_dates = booking.is_moved_by_hand and len(rooms) > sum(booking.room_counts)
-        return has_room_for_some_dates or bool(self._merger.corrected_fields(booking))
 
     def _follow_named_rooms(self, row: ListRow, comparison: RowComparison) -> None:
         """Add a row that keeps rooms to `awaiting_rooms` or `origin_updates`, if it belongs there."""

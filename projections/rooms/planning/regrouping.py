@@ -22,12 +22,14 @@ from typing import NamedTuple, TypeAlias, TypeVar
 
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requested_dates import is_single_date
+from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
+from projections.rooms.domain.series import Series
 from projections.rooms.planning.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import RowIds, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.planning.unstated_fields import states_field
+from projections.rooms.state.term import Term
 
 Section: TypeAlias = tuple[int, str]
 """A faculty id and a name."""
@@ -231,22 +233,24 @@ def connected_groups(keys_by_member: Mapping[_Member, Collection[Hashable]]) -> 
         yield group
 
 
-def would_lose_exceptions(rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> bool:
-    """Return whether bookings have cancelled or moved meetings that the rows which replace them cannot take over."""
-    if bookings[1:]:
-        return any(map(has_exceptions, bookings))
+def find_edits(rows: Sequence[ListRow], bookings: Sequence[TermBooking], term: Term, since: str) -> tuple[bool, bool]:
+    """Return whether single coming meetings of these bookings were edited, and whether the rows would lose that."""
+    has_cancelled = has_moved = has_other_room = False
+    for booking in bookings:
+        current = booking.outcome.fit
+        has_other_room |= booking.is_moved_by_hand and len(booking.rooms(term, since)) > sum(booking.room_counts)
+        if (
+            booking.outcome.now is not None
+            and current.hours
+            and (calendar := week_numbering_calendar(current, term.calendar))
+        ):
+            has_cancelled |= any(str(each.day) >= since for each in Series.of(current, calendar).cancelled_meetings)
+            has_moved |= any(day >= since for day, _, _ in {*current.dates} - {*stated_times(current).dates})
+    is_edited = has_cancelled or has_moved or has_other_room
     # Each member of a class can keep a moved meeting, but the parts of one section cannot share it.
     names = [name for row in rows for name in row.names]
-    return len(names) > len(set(names)) and any(map(_has_moved_meetings, bookings))
-
-
-def has_exceptions(booking: TermBooking) -> bool:
-    current = booking.outcome.fit
-    return bool(current.cancelled) or "cancelled" in dict(current.series) or _has_moved_meetings(booking)
-
-
-def _has_moved_meetings(booking: TermBooking) -> bool:
-    return booking.outcome.fit.dates != stated_times(booking.outcome.fit).dates
+    is_divided = len(names) > len(set(names))
+    return is_edited, has_other_room or (is_edited and len(bookings) > 1) or (has_moved and is_divided)
 
 
 def is_part_of(row: ListRow, bookings: Sequence[TermBooking]) -> bool:

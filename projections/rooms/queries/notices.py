@@ -85,8 +85,9 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
             notices[recipient].append(notice)
     for notice in _build_faculty_notices(history, faculty_causes, last_seq):
         before, after = notice.change
-        # A section that leaves a cross-listed class returns to its own faculty.
-        for faculty_id in {before.faculty_id, (after if len(after.names) < len(before.names) else before).faculty_id}:
+        # A section that leaves a cross-listed class, or whose transfer is undone, returns to its own faculty.
+        has_returned = len(after.names) < len(before.names) or after.row < before.row
+        for faculty_id in {before.faculty_id, (after if has_returned else before).faculty_id}:
             notices[f"{FACULTY_PREFIX}{faculty_id}"].append(notice)
     for change in classes.compare():
         if notice := _build_instructor_notice(history, change, now):
