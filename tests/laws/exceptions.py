@@ -150,6 +150,11 @@ def _(case):
 
 @allows("named", "a refused or undone regrouping is retried")
 def _(case):
+    if case.rows and case.aspect == DETAILS and case.section in case.story.unfinished:
+        return all(
+            each.details[2] in {row.get("Instructor", each.details[2]) for row in case.rows}
+            for each in case.change.coming(case.after)
+        )
     if not case.listed or not (case.rows[1:] or len(case.sections) > 1):
         return False
     is_replaced = any(each.number >= case.change.first_seq for each in case.after)
@@ -171,6 +176,30 @@ def _(case):
         len({each.number for each in case.change.before if each.section == name}) > 1 for name in case.sections
     )
     return has_parts and any(map(case.keeps_value, ("Students", "Weeks", "Labs", "Needs")))
+
+
+@allows("named", "a class moves to its named room once that is free")
+def _(case):
+    old, new = (
+        {room for each in side if case.aspect == ROOM and each.day == case.subject.day for room in each.rooms}
+        for side in (case.before, case.after)
+    )
+    return "--keep-rooms" in case.options and new - old and new - old <= {row.get("Room") for row in case.class_rows}
+
+
+@allows("named", "a section that joins or leaves a class gets other values")
+def _(case):
+    if not case.listed or case.aspect == TIME or not any(map(case.change.action.aspects.get, case.sections)):
+        return False
+    sides = case.change.before, case.change.after
+    old, new = (partners_of({case.section}, [each for each in side if each.day == case.subject.day]) for side in sides)
+    return old != new
+
+
+@allows("effect", "rooms that share an instructor are no parallel classes")
+def _(case):
+    pairs = [pair for pair in combinations(case.rows, 2) if overlap(*pair)] if case.aspect == "parallel classes" else ()
+    return any(one["accounts"] == other["accounts"] and one["Room"] != other["Room"] for one, other in pairs)
 
 
 @allows("named", "--replace overrides edits by hand")
@@ -497,7 +526,7 @@ def _(case):
     # Another part of the section may have changed.
     denied = [each for each in case.change.coming(case.after) if not each.rooms]
     own = [row for row in rows if any(each.time in times_of_row(row) and each in case.before for each in denied)]
-    if case.aspect == ROOM and case.rows[1:] and own:
+    if case.aspect == ROOM and (case.rows[1:] or case.former_rows[1:]) and own:
         is_unchanged = is_unchanged or any(
             changed_aspects([old], [row]) <= {DETAILS, PEOPLE}
             for row in own
