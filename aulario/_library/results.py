@@ -136,6 +136,7 @@ class MissingMember:
     faculty_id: int
     name: str
     released: bool
+    note: str
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -163,7 +163,7 @@ def _read_source(
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
         records = [
-            _Record(section.rows, section.parsed_row, section.times_text, section.transaction_id)
+            _Record(section.rows, section.parsed_row, section.times_text, section.transaction_id, section.is_parallel)
             for section in sections
         ]
     else:
@@ -213,6 +213,7 @@ class _Record(NamedTuple):
     parsed_row: ParsedRequestRow
     times_text: str = ""
     transaction_id: str = ""
+    is_parallel: bool = False
 
 
 def _faculties_of_skipped_rows(
@@ -365,7 +366,7 @@ def _note_lost_times(source: DecodedFile, options: ListOptions, records: Sequenc
 def _note_repeated_rows(records: Sequence[_Record], notes: Diagnostics) -> None:
     seen_rows = set[ParsedRequestRow]()
     for record in records:
-        if record.parsed_row in seen_rows:
+        if record.parsed_row in seen_rows and not record.is_parallel:
             notes.add("repeated", rows=record.rows[:1])
         seen_rows.add(record.parsed_row)
 

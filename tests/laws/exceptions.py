@@ -11,6 +11,7 @@ from datetime import timedelta
 from itertools import combinations, permutations
 from typing import NamedTuple
 
+from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
 from tests.laws.campus import SEATS, TERM
 from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
 from tests.laws.free_rooms import free_rooms
@@ -76,6 +77,13 @@ class Case:
         sizes = [
             max((row.get("Students") or 0 for row in rows[each]), default=0) for each in self.sections & rows.keys()
         ]
+        if len(self.sections) > 1:  # a section's parallel rows can all join one class
+            sizes += [
+                other.get("Students") or 0
+                for name in self.sections
+                for one, other in combinations(self.listed_rows(name), 2)
+                if overlap(one, other)
+            ]
         return sum(sizes)
 
     @property
@@ -150,11 +158,8 @@ def _(case):
 
 @allows("named", "a refused or undone regrouping is retried")
 def _(case):
-    if case.rows and case.aspect == DETAILS and case.section in case.story.unfinished:
-        return all(
-            each.details[2] in {row.get("Instructor", each.details[2]) for row in case.rows}
-            for each in case.change.coming(case.after)
-        )
+    if case.aspect == DETAILS and "Instructor" in case.columns and case.section in case.story.unfinished:
+        return bool(case.rows)
     if not case.listed or not (case.rows[1:] or len(case.sections) > 1):
         return False
     is_replaced = any(each.number >= case.change.first_seq for each in case.after)
@@ -273,7 +278,8 @@ def _(case):
         return False
     booking = case.booking_before(case.subject)
     if case.listed:
-        return not booking.origin or booking.faculty_id not in {row["Faculty"] for row in case.listed.rows}
+        has_left = booking.state == "released" and booking.ending_step().reason in (IMPORT_UNDONE, ROW_MISSING)
+        return has_left or not booking.origin or booking.faculty_id not in {row["Faculty"] for row in case.listed.rows}
     return case.kind != "undo_import"
 
 
@@ -455,7 +461,10 @@ def _(case):
     identities = {(each.faculty_id, bool(each.parameters.labs)) for each in bookings}
     is_amended = len(rows) == 1 and identities <= {(rows[0]["Faculty"], is_lab) for is_lab in kinds}
     options = (case.free_rooms(rows, is_lab=is_lab, needs=needs, is_own_room_free=is_amended) for is_lab in kinds)
-    return any(all(SEATS[room] < size for room in rooms) for rooms in options)
+    # All parts of a replacement need a room at once.
+    parts = {(row["Hours"], row.get("Room") or row.get("Taught with") or index): row for index, row in enumerate(rows)}
+    needed = max(sum(overlap(one, other) for other in parts.values()) for one in parts.values())
+    return any(sum(SEATS[room] >= size for room in rooms) < needed for rooms in options)
 
 
 @allows("effect conflict", "the named room is unavailable")
@@ -501,7 +510,8 @@ def _(case):
 )
 def _(case):
     faculties = {case.booking_before(each).faculty_id for each in case.before}
-    shares_times = any(each.overlaps(*time) for each in case.before for row in case.rows for time in times_of_row(row))
+    latest = case.change.coming(case.before) or case.before
+    shares_times = any(each.overlaps(*time) for each in latest for row in case.rows for time in times_of_row(row))
     is_transferred = faculties and case.rows and case.rows[0]["Faculty"] not in faculties
     return is_transferred and "CRN" not in case.columns and not shares_times
 
@@ -586,6 +596,9 @@ def _(case):
 def _(case):
     coming = case.change.coming(case.before)
     has_new_name = case.rows and any(not each.details[0].startswith(case.rows[0]["Course"] + " ") for each in coming)
+    has_new_name = has_new_name or (
+        case.rows and not coming and any(row["Course"] != case.rows[0]["Course"] for row in case.former_rows)
+    )
     return has_new_name and {each.time for each in coming} != case.change.wanted_times(case.rows)
 
 

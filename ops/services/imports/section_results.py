@@ -81,6 +81,7 @@ class MissingMember(msgspec.Struct):
     faculty_id: int
     name: str
     released: Annotated[bool, Meta(description="Whether the import removes it from its class.")]
+    note: str
 
 
 class ImportResult(msgspec.Struct):
@@ -144,7 +145,7 @@ def build_import_result(
     ]
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
     members = [
-        MissingMember(member.faculty_id, member.name, result.status == CANCELED)
+        MissingMember(member.faculty_id, member.name, result.status == CANCELED, result.notes[0])
         for member, result in zip(preview.missing_members, report.missing_members, strict=True)
     ]
     changes[RowKind.MISSING] = len(missing) + len(members)

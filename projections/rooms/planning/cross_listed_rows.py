@@ -90,9 +90,12 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
     names = tuple(row.names[position] for position in positions)
     sizes = tuple(origin.members[position] for position in positions if origin.members)
     seats = min(origin.seats, sum(seats for _, seats in sizes)) if sizes else origin.seats
-    if positions[0] > 0:  # the next member names the class, which does not record that member's id or details
+    if positions[0] > 0:  # the next member names the class, which has no id or title of that member
         program, _, group = names[0].rpartition(" ") if requirements.group and " " in names[0] else (names[0], "", "")
-        own = ImportedRequest(0, "", sections[positions[0]][0], program, 0, 0, Requirements(group=group))
+        instructor = tuple(pair for pair in requirements.details if pair[0] == "instructor")
+        own = ImportedRequest(
+            0, "", sections[positions[0]][0], program, 0, 0, Requirements(group=group, details=instructor)
+        )
         own = next((each.request for each in listed if each.names[0] == names[0]), own)
         request = request._replace(
             transaction_id=derive_next_id(request.transaction_id), faculty_id=own.faculty_id, program=own.program

@@ -61,7 +61,7 @@ class ListComparison:
     - `exchanges`: the groups of rows that replace bookings together
     - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
     - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
-    - `origin_updates`: by index, the amendments that only record that an unchanged row's rooms are now kept
+    - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
     """
 
     def __init__(
@@ -137,8 +137,8 @@ class ListComparison:
         self.origin_updates: dict[int, Amendment] = {}
         # A sender who has only programs' keys can still send an unchanged list.
         for row in rows if context.is_operator and not self._is_term_over else ():
-            if row.origin.rooms_kept == KEPT and row.index < len(requests):
-                self._follow_named_rooms(row, compared[row.index])
+            if row.origin.rooms_kept and row.index < len(requests):
+                self._add_optional_changes(row, compared[row.index])
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
@@ -221,23 +221,26 @@ class ListComparison:
                         row, conflict, replaced[row], comparison.changes
                     )
 
-    def _follow_named_rooms(self, row: ListRow, comparison: RowComparison) -> None:
-        """Add a row that keeps rooms to `awaiting_rooms` or `origin_updates`, if it belongs there."""
+    def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
+        """Add a row to `awaiting_rooms` or `origin_updates`, if it belongs there."""
         booking, room = comparison.booking, row.origin.room
         if booking is None or comparison.room_amendment or comparison.same_as is not None:
             return
         if not (booking.is_active and self._pairing.is_from_this_list(booking) and self._comparer.may_amend(booking)):
             return
-        old = booking.origin
+        origin = old = booking.origin
+        if old.members and row.names == booking.names and sections_of(row) != sections_of(booking):
+            origin = old._replace(members=row.origin.members)  # or the member's former faculty could remove it
         if old.has_kept_rooms:
             is_entitled = room and room == old.room and old.rooms_kept != KEPT_LATER and not booking.is_moved_by_hand
             # An amendment may take a booking out of its room.
             if is_entitled and (comparison.amendment or booking.rooms(self._term, self._options.since) != (room,)):
                 self.awaiting_rooms[row.index] = booking.as_superseded(self._term, self._options.since)
-        elif booking.has_origin and (room or old.rooms_kept) and not comparison.amendment:
+        elif booking.has_origin and row.origin.rooms_kept == KEPT and (room or old.rooms_kept):
             # An older origin without a room may have kept rooms, so it waits for its row's next change.
             new = self._merger.merged_origin(row, booking, ())
-            origin = old._replace(room=new.room, rooms_kept=new.rooms_kept)
+            origin = origin._replace(room=new.room, rooms_kept=new.rooms_kept)
+        if origin != old and not comparison.amendment:
             self.origin_updates[row.index] = Amendment(*booking.request.key, origin=origin.to_stored())
 
     def _classify_unpaired_bookings(

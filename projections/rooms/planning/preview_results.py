@@ -152,7 +152,7 @@ class Replacement(NamedTuple):
 
 
 class MissingMember(NamedTuple):
-    """A section that has left the list, while its cross-listed class goes on."""
+    """A section that has left the list, while its cross-listed class goes on. `booking` has its own enrollment."""
 
     faculty_id: int
     name: str

@@ -97,8 +97,11 @@ class RowPreparer:
             origin = None if row.is_refused else Origin.from_stored((row.request.fit or ANY).origin)
             replaced.update(origin.replaces if origin else ())
         for booking, members in comparison.missing_members.items():
-            for member in members:
-                yield MissingMember(*member, self.describe_unpaired(booking), booking.outcome.seq in replaced)
+            sizes = dict(zip(booking.names, (seats for _, seats in booking.origin.members), strict=False))
+            whole = self.describe_unpaired(booking)
+            for faculty_id, name in members:
+                own = whole._replace(fit=whole.fit._replace(seats=sizes.get(name, 0)))
+                yield MissingMember(faculty_id, name, own, booking.outcome.seq in replaced)
 
     def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
         return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])

@@ -116,7 +116,7 @@ class Regrouping:
                     continue
                 for row in by_name[section[1]]:
                     is_other = row.names[0] == booking.names[0] and self._ids.are_different_sections(row, booking)
-                    if is_unrecorded or (_meetings(row).overlaps(_meetings(booking)) and not is_other):
+                    if position > 0 or (_meetings(row).overlaps(_meetings(booking)) and not is_other):
                         successors[section].add(self._sections[row][row.names.index(section[1])])
                 same_id = rows_by_id.get(self._ids.stable_id(booking), []) if position == 0 else []
                 # An id that several sections share identifies none.
@@ -279,6 +279,10 @@ def _similarity(pair: _Pair) -> tuple[int, ...]:
         new.times == old.times,
         room_kind(row) == room_kind(booking),
         (_meetings(row) & _meetings(booking)).slot_count,
+        # A parallel class's cancellations are its instructor's, whatever its room.
+        new.accounts == old.accounts != ""
+        or dict(new.details).get("instructor", "") == dict(old.details).get("instructor"),
+        not booking.is_released,
         _have_same_room(pair),
         row.names == booking.names,
         _have_same_id(pair) + (new.accounts == old.accounts) + (new.details == old.details),

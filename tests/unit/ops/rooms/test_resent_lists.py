@@ -36,7 +36,7 @@ def campus():
 
 
 def send(rows, *options):
-    Path("list.csv").write_text("\n".join(("Faculty,Course,Section,Students,Hours,Room", *rows)))
+    Path("list.csv").write_text("\n".join(("Faculty,Course,Section,Students,Hours,Room,Instructor", *rows)))
     return run_command("import", "list.csv", "--yes", *options, "-o", "json")
 
 
@@ -138,6 +138,20 @@ def test_denied_section_stays_under_today_until_its_new_class_has_a_room():
     assert (week(), without_room()) == (["Art Mon Large", "Bio Mon Large"], [])
 
 
+def test_parallel_class_stays_with_its_instructor():
+    first, _ = send(("1,Art,01,20,Mo 8-10,Small,Gil", "1,Art,01,20,Mo 8-10,Medium,Sol"), KEEP).rows
+    by_hand("release", first["transaction_id"], "--faculty", 1, "--reason", "too few students")
+    send(["1,Art,01,20,Mo 8-10,Small,Sol"], KEEP, COMPLETE)
+    assert week() == ["Art Mon Small"]
+
+
+def test_exam_in_the_first_week_leaves_its_class_alone():
+    send(WHOLE[:1])
+    Path("exams.csv").write_text("Faculty,Course,Section,Date,Hours\n1,Art,01,2035-09-03,8:00-10:00")
+    by_hand("import", "exams.csv", "--yes")
+    assert len(meetings()) == 7
+
+
 # -- Releasing first
 
 
@@ -214,6 +228,12 @@ def test_member_leaves_its_class_alone(rows, leaving, staying):
 def test_member_stays_if_its_faculty_is_absent_or_its_row_is_unclear(rows):
     send(SHARED, KEEP, COMBINE)
     assert_settled(rows, KEEP, COMBINE, COMPLETE)
+
+
+def test_member_s_former_faculty_cannot_remove_it():
+    send((SHARED[0], "1" + SHARED[1][1:]), KEEP, COMBINE)
+    send(SHARED, KEEP, COMBINE)
+    assert_settled(SHARED[:1], KEEP, COMBINE, COMPLETE)
 
 
 # -- Named rooms
