@@ -1,5 +1,7 @@
 """A section that leaves a cross-listed class is in `missing_members`, and its class is never in `missing`."""
 
+from unittest.mock import ANY
+
 import pytest
 
 import aulario

@@ -12,8 +12,9 @@ from itertools import combinations, permutations
 from typing import NamedTuple
 
 from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
+from projections.rooms.domain.meeting_times import hour_texts
 from tests.laws.campus import SEATS, TERM
-from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
+from tests.laws.course_list import WEEKDAYS, changed_aspects, is_short, overlap, times_of_row
 from tests.laws.free_rooms import free_rooms
 from tests.laws.story import UNDOS
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, differences, partners_of
@@ -146,7 +147,7 @@ def _(case):
     return "--move" in case.options and case.aspect == ROOM
 
 
-@allows("named", "a closure rejects pending requests")
+@allows("named undo", "a closure rejects pending requests")
 def _(case):
     return case.kind == "close_room" and any(case.booking_before(each).is_pending_request for each in case.before)
 
@@ -194,7 +195,12 @@ def _(case):
 
 @allows("named", "a section that joins or leaves a class gets other values")
 def _(case):
-    if not case.listed or case.aspect == TIME or not any(map(case.change.action.aspects.get, case.sections)):
+    has_other_columns = case.rows and case.former_rows and case.rows[0].keys() != case.former_rows[0].keys()
+    if (
+        not case.listed
+        or case.aspect == TIME
+        or not (has_other_columns or any(map(case.change.action.aspects.get, case.sections)))
+    ):
         return False
     sides = case.change.before, case.change.after
     old, new = (partners_of({case.section}, [each for each in side if each.day == case.subject.day]) for side in sides)
@@ -283,6 +289,12 @@ def _(case):
     return case.kind != "undo_import"
 
 
+@allows("cancelled", "a weekday that returns to a class has no cancellations")
+def _(case):
+    pattern = hour_texts(case.booking_before(case.subject).requirements.hours)
+    return case.listed and not any(text.startswith(WEEKDAYS[case.subject.day.weekday()].upper()) for text in pattern)
+
+
 @allows("cancelled", "a new parallel group has no cancellations")
 def _(case):
     return case.listed and case.has_parallel_rows
@@ -309,6 +321,18 @@ def _(case):
     by_hand = [each for each in case.subject if not case.story.campus.history.booking_by_number(each.number).origin]
     is_overruled = "--replace" in case.options and all(each.number < case.change.first_seq for each in case.subject)
     return any(is_overruled or not each.rooms for each in by_hand) and not case.shares_room
+
+
+@allows("twice", "a new row is booked for all its weeks, even those that are over")
+def _(case):
+    is_new = any(each.number >= case.change.first_seq for each in case.subject)
+    has_no_predecessor = not any(
+        case.story.campus.history.booking_by_number(each.number).replaced_bookings
+        for each in case.subject
+        if each.number >= case.change.first_seq
+    )
+    is_past = case.subject[0].day < case.story.today and any(map(_states_weeks, case.rows))
+    return is_new and has_no_predecessor and is_past and not case.shares_room
 
 
 @allows("twice", "a part that was moved by hand may overlap another part")
@@ -585,6 +609,11 @@ def _(case):
     )
 
 
+@allows("effect last_list", "a single date cannot move into the past")
+def _(case):
+    return len(case.before) == 1 and case.rows and not case.change.wanted_times(case.rows)
+
+
 @allows("conflict", "an import does not change a class that is over")
 def _(case):
     return case.before and not case.change.coming(case.before)
@@ -609,6 +638,8 @@ def _(case):
 )
 def _(case):
     former = {case.booking_before(each).faculty_id for each in case.change.coming(case.before) or case.before}
+    if not case.change.coming(case.before):  # its meetings may all be cancelled
+        former.update(row["Faculty"] for row in case.former_rows)
     return case.rows and former - {row["Faculty"] for row in case.listed.rows}
 
 
@@ -629,7 +660,9 @@ def _(case):
     are_short = [is_short(row) for row in (*listed.get(name, ()), *case.story.earlier_rows[name])]
     is_mixed_up = f"{name} exam" in (*listed, *case.story.rows) or not all(are_short) or (listed and not case.rows)
     is_mixed_up = is_mixed_up or (listed and any(not case.booking_before(each).origin for each in case.before))
-    has_only_short_rows = listed and "Date" not in case.columns and all(map(is_short, case.listed.rows))
+    has_only_short_rows = (
+        listed and "Date" not in case.columns and all(is_short(row) for rows in listed.values() for row in rows)
+    )
     return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
 
 

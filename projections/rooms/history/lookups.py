@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from functools import lru_cache
 from itertools import compress
 
 from es.name_validation import fold_for_search
@@ -11,6 +13,7 @@ from projections.rooms.domain.term_rules import REQUESTER_ROLE, TermRules
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.columns import CONFIRMED, DENIED, KINDS, NOTE, RESULTS
 from projections.rooms.history.occupants import RoomOccupants
+from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.records import (
     TermRoomHistory,
 )
@@ -67,6 +70,21 @@ class HistoryLookups(RoomOccupants):
         for row, (asker, wish) in enumerate(zip(self.asker[first:], self.wish[first:], strict=True), first):
             if (asker in askers or wish in wishes) and self.term_of(row) == term:
                 yield self.booking(row)
+
+    def successors_of(self, bookings: Sequence[Booking]) -> Iterator[Booking]:
+        """Yield the requests whose origins name one of these bookings as replaced. They may have other names."""
+        indexes = set[int]()
+        for booking in bookings:
+            by_seq = _parameters_by_replaced_seq(self.wishes, booking.term.name, len(self.wishes))
+            indexes.update(by_seq.get(str(booking.answered_seq), ()))
+        if indexes:
+            first = min(booking.row for booking in bookings)
+            yield from (self.booking(row) for row, index in enumerate(self.wish[first:], first) if index in indexes)
+
+    def concerns_replacement(self, seq: int) -> bool:
+        """Return whether the request of event `seq` has an origin that names earlier requests."""
+        requirements = self.parameters_of(self.subjects[seq - 1]).fit
+        return requirements is not None and "replaces" in dict(requirements.origin)
 
     def rules(self, term: str, at: int | None = None) -> TermRules | None:
         """Return a term's rules, or None if it has none."""
@@ -247,3 +265,15 @@ class HistoryLookups(RoomOccupants):
 def _state_table(states: Collection[str]) -> bytes:
     """Return a table for `bytes.translate` that turns the column `result` into 1 for these states, and 0 for others."""
     return bytes(state in states for state in RESULTS).ljust(256, b"\0")
+
+
+@lru_cache(maxsize=4)
+def _parameters_by_replaced_seq(table: ParameterTable, term: str, _size: int) -> dict[str, list[int]]:
+    """Index a term's origins without parsing them, which is slow. The table only grows, so `_size` is its version."""
+    indexes = defaultdict[str, list[int]](list)
+    for index, parameters in table.parameters_of_term(term):
+        for key, text in parameters.fit.origin if parameters.fit else ():
+            if key == "replaces":
+                for seq in text.split():
+                    indexes[seq].append(index)
+    return indexes

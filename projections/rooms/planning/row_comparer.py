@@ -375,6 +375,10 @@ class RowComparer:
                 return self.report_conflict(row, Conflict.MISREAD, active, changes)
             if released:
                 return self.report_conflict(row, Conflict.RELEASED, [*active, *released], changes)
+        booked_names = {name for booking in active for name in booking.names}
+        by_hand = [each for each in self._overlapping_manual_bookings(row) if booked_names.isdisjoint(each.names)]
+        if by_hand:  # a section that joins the class would be booked twice
+            return self.report_conflict(row, Conflict.HAND_BOOKING, [*active, *by_hand], changes)
         first_day = date_scope(self._term.calendar, self._options.since).first
         return RowComparison(self._new_request(row, row.former), former=active, changes=changes, first_day=first_day)
 

@@ -14,7 +14,7 @@ from projections.rooms.domain.placements import unchanged_meetings
 from projections.rooms.domain.term_rules import owner_of
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
-from projections.rooms.queries.denial_trace import DenialTrace, find_successors, namesakes, section_keys
+from projections.rooms.queries.denial_trace import DenialTrace, namesakes, section_keys
 from projections.rooms.queries.effects import without_ended_meetings
 from projections.rooms.queries.import_changes import section_keys_by_kind
 from projections.rooms.queries.personal_bookings import PersonalBooking, is_shown_to_instructors
@@ -83,7 +83,7 @@ class ChangedClasses:
         denials = [each for bookings, _ in self._classes() for each in bookings if each.state == DENIED]
         # An interrupted import may have booked the replacements before this range.
         released = [step.after for step in self._steps if step.kind == "Released" and step.import_id]
-        for booking in chain(namesakes(history, denials), find_successors(history, released)):
+        for booking in chain(namesakes(history, denials), history.successors_of(released)):
             if 0 < booking.answered_seq <= self._last_seq:
                 self._join([booking, *self._related(booking)])
         for bookings, steps in self._classes():

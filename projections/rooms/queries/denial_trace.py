@@ -6,7 +6,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import timedelta
-from functools import lru_cache
 from typing import Final
 
 from es.name_validation import fold_for_search
@@ -15,7 +14,6 @@ from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 
 _IMPORTED_ID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-5[0-9a-f-]{21}")
@@ -107,30 +105,7 @@ def namesakes(history: RequestHistory, denials: Sequence[Booking]) -> Iterator[B
     names = [name for denial in denials for name in denial.registered_names]
     for term in {denial.term.name for denial in denials}:
         yield from history.bookings_with_names(term, names, after=next(history.bookings(term, [DENIED])).number - 1)
-    yield from find_successors(history, denials)
-
-
-def find_successors(history: RequestHistory, bookings: Sequence[Booking]) -> Iterator[Booking]:
-    """Yield the requests whose origins name one of these bookings as replaced. They may have other names."""
-    indexes = set[int]()
-    for booking in bookings:
-        by_seq = _parameters_by_replaced_seq(history.wishes, booking.term.name, len(history.wishes))
-        indexes.update(by_seq.get(str(booking.answered_seq), ()))
-    if indexes:
-        first = min(booking.row for booking in bookings)
-        yield from (history.booking(row) for row, index in enumerate(history.wish[first:], first) if index in indexes)
-
-
-@lru_cache(maxsize=4)
-def _parameters_by_replaced_seq(table: ParameterTable, term: str, _size: int) -> dict[str, list[int]]:
-    """Index a term's origins without parsing them, which is slow. The table only grows, so `_size` is its version."""
-    indexes = defaultdict[str, list[int]](list)
-    for index, parameters in table.parameters_of_term(term):
-        for key, text in parameters.fit.origin if parameters.fit else ():
-            if key == "replaces":
-                for seq in text.split():
-                    indexes[seq].append(index)
-    return indexes
+    yield from history.successors_of(denials)
 
 
 def _is_failed_replacement(denial: Booking) -> bool:

@@ -26,7 +26,6 @@ from projections.rooms.queries.class_changes import (
     join_groups,
     may_concern_instructors,
 )
-from projections.rooms.queries.denial_trace import find_successors
 from projections.rooms.queries.effects import net_effect, without_ended_meetings
 from projections.rooms.queries.personal_bookings import is_shown_to_instructors, limited_to, personal_step
 from projections.rooms.queries.replaced_meetings import changed_meetings
@@ -101,12 +100,7 @@ def may_affect_notices(history: RequestHistory, seq: int) -> bool:
         return True
     if history.has_owner(seq) or (event_type in NEW_BOOKING_EVENTS and history.is_in_term_with_instructors(seq)):
         return True
-    return event_type == "Confirmed" and _is_replacement(history, history.subjects[seq - 1])
-
-
-def _is_replacement(history: RequestHistory, row: int) -> bool:
-    requirements = history.parameters_of(row).fit
-    return requirements is not None and "replaces" in dict(requirements.origin)
+    return event_type == "Confirmed" and history.concerns_replacement(seq)
 
 
 def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, BookingStep]]:
@@ -129,7 +123,7 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
             yield _INSTRUCTORS, step
         is_new_request = event_type == "Reserved" and booking.is_pending_request
         # The range must begin before a replacement gets its temporary room.
-        is_new_part = event_type == "Confirmed" and _is_replacement(history, booking.row) and step.import_id
+        is_new_part = event_type == "Confirmed" and history.concerns_replacement(seq) and step.import_id
         is_by_others = is_change and booking.confirmed_seq and (is_operator(step.actor) or is_by_instructor(step))
         if is_new_request or is_new_part or is_by_others:
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
@@ -146,7 +140,7 @@ def _build_faculty_notices(
     now, groups = history.moment(last_seq), {row: {row} for row in causes_by_row}
     steps = chain.from_iterable(causes_by_row.values())
     former = [step.after for step in steps if step.kind == "Reinstated" or (step.kind == "Released" and step.import_id)]
-    for booking in find_successors(history, former):
+    for booking in history.successors_of(former):
         if booking.number <= last_seq:
             join_groups(groups, [booking, *booking.replaced_bookings])
     for rows in (sorted(group) for row, group in groups.items() if row == min(group)):
