@@ -67,7 +67,9 @@ class Generator:
     def next_step(self, story, is_last):
         targets = {kind: self._targets(kind, story, is_last) for kind in self.weights}
         kinds = [kind for kind in self.weights if targets[kind]] if story.rows else ["import_list"]
-        [kind] = self.random.choices(kinds, [self.weights[kind] for kind in kinds])
+        [kind] = self.random.choices(
+            kinds, [self.weights[kind] * _promise(kind, story, targets[kind]) for kind in kinds]
+        )
         values = self._list(story) if kind.startswith("import") else self._values(kind, story, targets[kind])
         values |= {"choice": self.random.randrange(4)} if kind == "import_after_crash" else {}
         names = list(inspect.signature(getattr(UseCases, kind)).parameters)[1:]
@@ -258,6 +260,21 @@ class Generator:
                 values["room"] = random.choice(_neighbors(story, target))
             values["meeting"] = self.last_meeting = [target.section, str(target.day), target.start]
         return values
+
+
+def _promise(kind, story, targets):
+    """Favor the steps that seldom succeed while most of their targets would fit another room."""
+    if kind == "accept_offer":
+        fitting = [each for each in targets if each.size <= max(SEATS.values())]
+    elif kind == "swap_meeting":
+        fitting = [each for each in targets if any(_could_swap(each, other) for other in story.timetable)]
+    else:
+        return 1
+    return 2 if 2 * len(fitting) > len(targets) else 0.3
+
+
+def _could_swap(one, other):
+    return one.time == other.time and one.rooms != other.rooms and one.size <= other.seats and other.size <= one.seats
 
 
 def _neighbors(story, meeting):
