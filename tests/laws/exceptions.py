@@ -268,6 +268,7 @@ def _(case):
 @allows("past", "a class that returns to Today has its past meetings again, without a room")
 def _(case):
     old, new = ({each for each in side if each.day == case.subject.day} for side in (case.before, case.after))
+    old, new = ({each for each in side if each.has_ended(case.story.now)} for side in (old, new))
     return case.kind in ("undo_import", "undo_offer") and old < new and not any(each.rooms for each in new - old)
 
 
