@@ -381,7 +381,8 @@ def _(case):
 
 @allows("mail", "a lecturer's parallel groups may swap their rooms")
 def _(case):
-    return case.text.startswith("needless") and case.kind.startswith("swap") and case.has_parallel_rows
+    are_parallel = case.has_parallel_rows or any(one.time == other.time for one, other in combinations(case.before, 2))
+    return case.text.startswith("needless") and case.kind.startswith("swap") and are_parallel
 
 
 @allows("mail", "one's own action is no news")

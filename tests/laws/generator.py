@@ -36,7 +36,7 @@ WEIGHTS_BY_FEATURE = {
     "rooms": {"move_room": 1.5, "swap_rooms": 1.5, "close_room": 2, "reopen_room": 2},
     "offers": {"accept_offer": 5, "undo_offer": 3},
     "exams": {"book_exam": 2, "resize_exam": 3},
-    "requests": {"set_rules": 4, "ask": 3, "approve": 12, "reject": 10, "withdraw": 6},
+    "requests": {"set_rules": 4, "ask": 5, "approve": 12, "reject": 12, "withdraw": 6},
     "interruptions": {"import_after_crash": 6},
     "calendar": {"add_holiday": 1, "close_term": 8},
 }
@@ -252,6 +252,8 @@ class Generator:
             "choice": random.randrange(6),
         }
         if isinstance(targets, list):
+            if kind == "swap_meeting" and random.random() < 0.9:
+                targets = _swappable(story, targets) or targets
             # Most faults need several changes of the same class, and some of the same meeting.
             favorites = [each for each in targets if each.section.startswith("Art")] if random.random() < 0.6 else []
             recent = [each for each in targets if [each.section, str(each.day), each.start] == self.last_meeting]
@@ -263,18 +265,25 @@ class Generator:
 
 
 def _promise(kind, story, targets):
-    """Favor the steps that seldom succeed while most of their targets would fit another room."""
+    """Favor the steps that seldom succeed while their targets would fit another room."""
     if kind == "accept_offer":
-        fitting = [each for each in targets if each.size <= max(SEATS.values())]
-    elif kind == "swap_meeting":
-        fitting = [each for each in targets if any(_could_swap(each, other) for other in story.timetable)]
-    else:
-        return 1
-    return 2 if 2 * len(fitting) > len(targets) else 0.3
+        return 2 if 2 * sum(each.size <= max(SEATS.values()) for each in targets) > len(targets) else 0.3
+    if kind == "swap_meeting":
+        return 3 if _swappable(story, targets) else 0.2
+    return 1
 
 
-def _could_swap(one, other):
-    return one.time == other.time and one.rooms != other.rooms and one.size <= other.seats and other.size <= one.seats
+def _swappable(story, meetings):
+    def could_swap(one, other):
+        are_classrooms = one.rooms and other.rooms and "Lab" not in one.rooms + other.rooms
+        fit = one.size <= other.seats and other.size <= one.seats
+        return are_classrooms and fit and one.rooms != other.rooms
+
+    return [
+        one
+        for one in meetings
+        if any(one.overlaps(*other.time) and could_swap(one, other) for other in story.timetable)
+    ]
 
 
 def _neighbors(story, meeting):
