@@ -382,7 +382,7 @@ def _(case):
 @allows("mail", "a lecturer's parallel groups may swap their rooms")
 def _(case):
     are_parallel = case.has_parallel_rows or any(one.time == other.time for one, other in combinations(case.before, 2))
-    return case.text.startswith("needless") and case.kind.startswith("swap") and are_parallel
+    return case.text.startswith("needless") and case.kind.startswith(("swap", "undo_correction")) and are_parallel
 
 
 @allows("mail", "one's own action is no news")

@@ -22,20 +22,20 @@ from ops.lists.times.meeting_rows import RowTimesParser
 from projections.rooms.domain.meeting_times import are_valid_hours, are_valid_weeks, hours_overlap, restrict_to_weeks
 
 
-class _Series(NamedTuple):
+class _RowSeries(NamedTuple):
     """A section's rows with the same rooms and instructors. `instructors` has the words of names, and of accounts."""
 
     rooms: frozenset[str]
     instructors: tuple[frozenset[str], ...]
     rows: dict[RowSchedule, list[Row]]
 
-    def overlaps(self, other: _Series) -> bool:
+    def overlaps(self, other: _RowSeries) -> bool:
         return any(_schedules_overlap(*pair) for pair in product(self.rows, other.rows))
 
-    def overlaps_in_other_room(self, other: _Series) -> bool:
+    def overlaps_in_other_room(self, other: _RowSeries) -> bool:
         return bool(self.rooms and other.rooms) and self.rooms.isdisjoint(other.rooms) and self.overlaps(other)
 
-    def is_parallel_to(self, other: _Series) -> bool:
+    def is_parallel_to(self, other: _RowSeries) -> bool:
         # A blank cell, a surname alone or an additional co-teacher is no difference.
         pairs = zip(self.instructors, other.instructors, strict=True)
         return any(own - others and others - own for own, others in pairs) and self.overlaps_in_other_room(other)
@@ -78,14 +78,14 @@ def separate_parallel_classes(
 
 def _find_series(
     section: ImportedSection, builder: RequestBuilder, schedule_of: Callable[[Row], RowSchedule]
-) -> list[_Series]:
+) -> list[_RowSeries]:
     rows_by_meeting = defaultdict[tuple[frozenset[str], RowSchedule], list[Row]](list)
     for row in section.rows:  # each co-teacher may have a row
         rows_by_meeting[builder.room_keys([row]), schedule_of(row)].append(row)
-    series: dict[object, _Series] = {}
+    series: dict[object, _RowSeries] = {}
     for (rooms, schedule), rows in rows_by_meeting.items():
         instructors = tuple(map(_instructor_words, builder.instructor_cells(rows)))
-        series.setdefault((rooms, instructors), _Series(rooms, instructors, {})).rows[schedule] = rows
+        series.setdefault((rooms, instructors), _RowSeries(rooms, instructors, {})).rows[schedule] = rows
     return list(series.values())
 
 
@@ -105,11 +105,11 @@ def _schedules_overlap(one: RowSchedule, other: RowSchedule) -> bool:
     return hours_overlap(restrict_to_weeks(one.hours, one.weeks), restrict_to_weeks(other.hours, other.weeks))
 
 
-def _group_into_classes(all_series: list[_Series], *, by_room: bool) -> list[list[_Series]]:
+def _group_into_classes(all_series: list[_RowSeries], *, by_room: bool) -> list[list[_RowSeries]]:
     """Add each series to a class that is not parallel to it, preferably one with its instructors or its room."""
     if not any(one.is_parallel_to(other) for one, other in combinations(all_series, 2)):
         return [all_series]
-    classes: list[list[_Series]] = []
+    classes: list[list[_RowSeries]] = []
     for series in all_series:
         likeness = {}
         for index, members in enumerate(classes):
@@ -124,7 +124,9 @@ def _group_into_classes(all_series: list[_Series], *, by_room: bool) -> list[lis
     return classes
 
 
-def _build_class(section: ImportedSection, members: Sequence[_Series], times_parser: RowTimesParser) -> ImportedSection:
+def _build_class(
+    section: ImportedSection, members: Sequence[_RowSeries], times_parser: RowTimesParser
+) -> ImportedSection:
     schedules = [schedule for series in members for schedule in series.rows]
     rows = tuple(row for series in members for meeting in series.rows.values() for row in meeting)
     hours = reduce(join_hours, (schedule.hours for schedule in schedules))

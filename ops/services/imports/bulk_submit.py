@@ -43,7 +43,7 @@ from projections.rooms.planning.preview import (
     ListPreview,
     PreviewMove,
 )
-from projections.rooms.planning.preview_results import PreviewRow, Replacement
+from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
 SILENT_MAX: Final = 8
@@ -303,7 +303,9 @@ class BulkSubmission:
         """Send the steps, removing each once it is applied. Return whether all were applied."""
         while self._steps and not self._should_halt:
             step = self._steps[0]
-            if not (self._replace(step, stops_on_signals) if isinstance(step, Replacement) else self._correct(step)):
+            if not (
+                self._replace(step, stops_on_signals) if isinstance(step, ReplacementStep) else self._correct(step)
+            ):
                 break
             self._steps.popleft()
         return not self._steps
@@ -326,7 +328,7 @@ class BulkSubmission:
             self.results.pop(str(transaction_id), None)
         return True
 
-    def _replace(self, step: Replacement, stops_on_signals: bool) -> bool:
+    def _replace(self, step: ReplacementStep, stops_on_signals: bool) -> bool:
         """Send a replacement, or reverse it if any of it is refused. After an interruption it can be sent again."""
         accepted, releases = list[PreviewRow](), dict[SupersededAllocation, int]()
 
@@ -370,7 +372,7 @@ class BulkSubmission:
         return responses[0] if responses else None
 
     def _reverse_replacement(
-        self, step: Replacement, accepted: Sequence[PreviewRow], releases: Mapping[SupersededAllocation, int]
+        self, step: ReplacementStep, accepted: Sequence[PreviewRow], releases: Mapping[SupersededAllocation, int]
     ) -> None:
         """Withdraw the accepted parts and reinstate the released bookings, given the events of their releases."""
         for part in accepted:
@@ -504,11 +506,11 @@ class BulkSubmission:
         return not self._should_halt
 
 
-def _with_transaction_ids(step: CorrectPlacements | Replacement) -> CorrectPlacements | Replacement:
+def _with_transaction_ids(step: CorrectPlacements | ReplacementStep) -> CorrectPlacements | ReplacementStep:
     def with_id(correction: CorrectPlacements) -> CorrectPlacements:
         return correction._replace(transaction_id=str(uuid4()))
 
-    if isinstance(step, Replacement):
+    if isinstance(step, ReplacementStep):
         return step._replace(parts=[part._replace(exceptions=[*map(with_id, part.exceptions)]) for part in step.parts])
     return with_id(step)
 

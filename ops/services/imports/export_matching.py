@@ -50,7 +50,7 @@ class ExportRow(NamedTuple):
         return all(self.cells[field].split() == value_to_text(values.get(field) or "").split() for field in fields)
 
 
-class RowMatch(NamedTuple):
+class ExportMatch(NamedTuple):
     booking: Booking
     is_unchanged: bool
 
@@ -78,20 +78,22 @@ def _timetable_fields(titles: Sequence[str]) -> tuple[str, Mapping[str, str]]:
     return "", {}
 
 
-def match_allocations(history: RequestHistory, term: str, rows: Sequence[ExportRow]) -> dict[SourceRow, RowMatch]:
+def match_allocations(history: RequestHistory, term: str, rows: Sequence[ExportRow]) -> dict[SourceRow, ExportMatch]:
     """Match rows with the term's bookings by their transaction ids."""
     rows_by_id = defaultdict[str, list[ExportRow]](list)
     for row in rows:
         if row.cells.get("term", term) == term:
             rows_by_id[row.cells.get("transaction_id", "")].append(row)
-    matches: dict[SourceRow, RowMatch] = {}
+    matches: dict[SourceRow, ExportMatch] = {}
     for day in (today(), None):  # None is for an export with --whole-term
         for allocation in AllocationHistory(history, day).allocations_in(term):
             booking = history.booking_by_number(allocation.request)
             for row in rows_by_id.get(allocation.transaction_id, ()):
                 # Faculties may use the same id, so an exact match is final.
                 if row.position not in matches or not matches[row.position].is_unchanged:
-                    matches[row.position] = RowMatch(booking, row.has_values(_export_values(allocation, booking, day)))
+                    matches[row.position] = ExportMatch(
+                        booking, row.has_values(_export_values(allocation, booking, day))
+                    )
     return matches
 
 
@@ -104,17 +106,17 @@ def _export_values(allocation: Allocation, booking: Booking, day: date | None) -
     return values | {"also": "; ".join(allocation.also), "enrollment": requirements.seats}
 
 
-def match_timetable(history: RequestHistory, term: str, rows: Sequence[ExportRow]) -> dict[SourceRow, RowMatch]:
+def match_timetable(history: RequestHistory, term: str, rows: Sequence[ExportRow]) -> dict[SourceRow, ExportMatch]:
     """Match rows with the term's meetings by their values, because a timetable has no ids."""
     rows_by_section = defaultdict[tuple[str, ...], list[ExportRow]](list)
     for row in rows:
         rows_by_section[row.section].append(row)
-    matches, incomplete = dict[SourceRow, RowMatch](), set[tuple[int, str]]()
+    matches, incomplete = dict[SourceRow, ExportMatch](), set[tuple[int, str]]()
     for meeting in weekly_timetable(history, term, today=today()):
         values = timetable_row(history, meeting, get_translations(rows[0].language))
         namesakes = rows_by_section[meeting.faculty, meeting.program, meeting.group]
         positions = [row.position for row in namesakes if row.has_values(values)]
-        matches |= dict.fromkeys(positions, RowMatch(history.booking_by_number(meeting.request), is_unchanged=True))
+        matches |= dict.fromkeys(positions, ExportMatch(history.booking_by_number(meeting.request), is_unchanged=True))
         if not positions:
             incomplete.add((meeting.request, meeting.room.id))
     # A download has all of a class's meetings in a room, so the user has deleted or edited the absent ones.

@@ -26,7 +26,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import Conflict
-from projections.rooms.planning.preview_results import ListPreview, MissingMember, PreviewRow, UnpairedBooking
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, UnlistedMember, UnpairedBooking
 from projections.rooms.planning.row_changes import DATES, DETAILS
 
 UNCLEAR: Final = "UNCLEAR"
@@ -361,7 +361,7 @@ class ImportReport:
         members = latest.missing_members if latest else ()
         return {(each.name, each.booking.transaction_id) for each in members if not (each.is_removed and is_applied)}
 
-    def _missing_member_result(self, member: MissingMember) -> RowResult:
+    def _missing_member_result(self, member: UnlistedMember) -> RowResult:
         """The result has no transaction id, because releasing that would end the whole class."""
         assert self._preview is not None
         result = self._missing_booking_result(member.booking)

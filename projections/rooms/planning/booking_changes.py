@@ -26,9 +26,9 @@ from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
-from projections.rooms.planning.kept_rooms import RoomMove, change_rooms, return_to_former_rooms
+from projections.rooms.planning.kept_rooms import NamedRoomMove, change_rooms, return_to_former_rooms
 from projections.rooms.planning.list_comparison import Conflict, ListComparison
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow, Replacement
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep
 from projections.rooms.planning.replacements import OTHER_PART_REFUSED, ReplacementTrial
 from projections.rooms.planning.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.term_bookings import SupersededAllocation
@@ -43,14 +43,14 @@ class BookingChanges:
         self._dry_run, self._term, self._preview, self._rows = dry_run, dry_run.term(term), preview, rows
         self._comparisons = [*comparison.rows, *comparison.remainders]
         self._trial = ReplacementTrial(dry_run, term, rows, preview.first_day)
-        self._steps: list[CorrectPlacements | Replacement] = []
+        self._steps: list[CorrectPlacements | ReplacementStep] = []
         self._before = {
             each.transaction_id: dry_run.booking(each.faculty_id, each.transaction_id)
             for row in preview.changed_rows
             for each in row.former
         }
         # What remains to be done, by the index of its row:
-        self._amendments, self._moves = dict(comparison.origin_updates), dict[int, RoomMove]()
+        self._amendments, self._moves = dict(comparison.origin_updates), dict[int, NamedRoomMove]()
         self._exchanges, self._row_count = list(comparison.exchanges), len(comparison.rows)
         self._settled_denials = comparison.settled_denials
         self._grown: list[Amendment] = []
@@ -61,7 +61,7 @@ class BookingChanges:
                 self._amendments[index] = row.amendment
             if row.booking is not None and row.room_amendment is not None:
                 only_from = row.booking.origin.room if row.booking.is_moved_by_hand else ""
-                self._moves[index] = RoomMove(row.booking.request, row.request.room, row.room_amendment, only_from)
+                self._moves[index] = NamedRoomMove(row.booking.request, row.request.room, row.room_amendment, only_from)
         self._superseded = comparison.awaiting_rooms
         for index in comparison.awaiting_rooms:
             self._before[rows[index].wish.transaction_id] = dry_run.booking(*rows[index].wish.key)
@@ -147,7 +147,7 @@ class BookingChanges:
             elif exchange.indexes[0] >= self._row_count:  # no later step sends the remainder of a denied class
                 row = rows[exchange.indexes[0]]
                 result = self._dry_run.reserve(row.wish, None, self._term.name)
-                self._steps.append(Replacement([row._replace(result=result)], ()))
+                self._steps.append(ReplacementStep([row._replace(result=result)], ()))
             for index in sorted(indexes, key=lambda index: -(rows[index].wish.fit or ANY).seats):
                 if rows[index].original is None and self._follows_named_room(index):
                     self._await_named_room(index)
@@ -170,7 +170,7 @@ class BookingChanges:
 
     def _await_named_room(self, index: int) -> None:
         row = self._rows[index]
-        self._moves[index] = RoomMove(row.request, row.wish.room, Amendment(*row.wish.key))
+        self._moves[index] = NamedRoomMove(row.request, row.wish.room, Amendment(*row.wish.key))
 
     def _return_to_former_rooms(self, index: int) -> None:
         row = self._rows[index]
@@ -252,13 +252,13 @@ class BookingChanges:
             rows[index] = row._replace(effects=tuple(effects))
 
 
-def _with_steps(preview: ListPreview, steps: Sequence[CorrectPlacements | Replacement]) -> ListPreview:
+def _with_steps(preview: ListPreview, steps: Sequence[CorrectPlacements | ReplacementStep]) -> ListPreview:
     """Return the preview with these steps, also sorted by kind for senders that do not follow `steps`."""
     amendments, room_changes = [], []
     replacements: list[tuple[int, Sequence[SupersededAllocation]]] = []
     indexes = {row.wish.key: index for index, row in enumerate(preview.rows if steps else ())}
     for step in steps:
-        if isinstance(step, Replacement):
+        if isinstance(step, ReplacementStep):
             *others, last = (indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes)
             replacements += [*((index, []) for index in others), (last, step.former)]
         elif step.changes or step.exact:

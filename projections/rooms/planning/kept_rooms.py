@@ -22,7 +22,7 @@ from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.term import Term
 
 
-class RoomMove(NamedTuple):
+class NamedRoomMove(NamedTuple):
     """The room that a booking is to get. `amendment` records it in the origin, or has only the booking's key.
 
     If the booking has `only_from`, it keeps its other rooms, to which some meetings were moved by hand.
@@ -49,7 +49,7 @@ def is_suitable(room: str, request: ImportedRequest, term: Term, *, must_be_free
     return planned_room(catalog, rooms, request.classrooms, request.labs, requirements, room) is not None
 
 
-def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, RoomMove]) -> RoomChanges:
+def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]) -> RoomChanges:
     """Move bookings to the rooms that their rows name. They move together, so that sections can swap their rooms.
 
     The same correction records the room in the origin, so a move that fails is tried again by the next import.

@@ -139,7 +139,7 @@ class PreviewMove(NamedTuple):
     fit: Requirements
 
 
-class Replacement(NamedTuple):
+class ReplacementStep(NamedTuple):
     """A step that requests the `parts`, applies their exceptions, releases `former` and then requests the `retries`.
 
     A part that finds no room before the release is denied, and has a retry. Its denial keeps the class under *Today* if
@@ -151,7 +151,7 @@ class Replacement(NamedTuple):
     retries: Sequence[PreviewRow] = ()
 
 
-class MissingMember(NamedTuple):
+class UnlistedMember(NamedTuple):
     """A section that has left the list, while its cross-listed class goes on. `booking` has its own enrollment."""
 
     faculty_id: int
@@ -207,8 +207,8 @@ class ListPreview(NamedTuple):
     seq: int = 0
     room_changes: Sequence[CorrectPlacements] = ()
     continuable: Mapping[str, str] = {}
-    steps: Sequence[CorrectPlacements | Replacement] = ()
-    missing_members: Sequence[MissingMember] = ()
+    steps: Sequence[CorrectPlacements | ReplacementStep] = ()
+    missing_members: Sequence[UnlistedMember] = ()
 
     @property
     def is_term_over(self) -> bool:
@@ -256,7 +256,7 @@ class ListPreview(NamedTuple):
         """The ids of the faculties whose existing requests the import changes or releases."""
         faculty_ids = {allocation.faculty_id for row in self.changed_rows for allocation in row.former}
         for step in self.steps:
-            if isinstance(step, Replacement):
+            if isinstance(step, ReplacementStep):
                 faculty_ids.update(part.wish.faculty_id for part in step.parts if not part.wish.line)  # it has no row
             else:
                 faculty_ids.update(amendment.faculty_id for amendment in step.amendments)

@@ -20,7 +20,7 @@ from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import ListComparison, RowComparison
-from projections.rooms.planning.preview_results import MissingMember, PreviewRow, UnpairedBooking
+from projections.rooms.planning.preview_results import PreviewRow, UnlistedMember, UnpairedBooking
 from projections.rooms.planning.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.row_dates import limit_row_from_today
 from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
@@ -90,7 +90,7 @@ class RowPreparer:
 
     def describe_missing_members(
         self, comparison: ListComparison, rows: Sequence[PreviewRow]
-    ) -> Iterator[MissingMember]:
+    ) -> Iterator[UnlistedMember]:
         """Call this once the replacements have been tried."""
         replaced = set[int]()
         for row in (rows[index] for exchange in comparison.exchanges for index in exchange.indexes):
@@ -101,7 +101,7 @@ class RowPreparer:
             whole = self.describe_unpaired(booking)
             for faculty_id, name in members:
                 own = whole._replace(fit=whole.fit._replace(seats=sizes.get(name, 0)))
-                yield MissingMember(faculty_id, name, own, booking.outcome.seq in replaced)
+                yield UnlistedMember(faculty_id, name, own, booking.outcome.seq in replaced)
 
     def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
         return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])

@@ -12,7 +12,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.carried_exceptions import corrections_for_exceptions
 from projections.rooms.planning.dry_run import DryRun
 from projections.rooms.planning.import_ids import derive_next_id
-from projections.rooms.planning.preview_results import PreviewRow, Replacement
+from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep
 from projections.rooms.planning.row_changes import SECTIONS
 
 OTHER_PART_REFUSED: Final = "another part of the same change gets no room"
@@ -28,7 +28,7 @@ class ReplacementTrial:
         self._dry_run, self._term, self._rows, self._first_day = dry_run, term, rows, first_day
         self.refusals: dict[int, Result] = {}
 
-    def run(self, indexes: Sequence[int], *, may_release_first: bool) -> Replacement | None:
+    def run(self, indexes: Sequence[int], *, may_release_first: bool) -> ReplacementStep | None:
         """Replace the bookings of these rows and return the step, or else change nothing."""
         dry_run, rows = self._dry_run, self._rows
         former = list({allocation: None for index in indexes for allocation in rows[index].replaced_allocations})
@@ -50,7 +50,7 @@ class ReplacementTrial:
                 dry_run.reverse_release(allocation.transaction_id, allocation.faculty_id)
             return None
         parts = [attempts.get(index, rows[index]) for index in dict.fromkeys((*new_indexes, *indexes))]
-        return Replacement(parts, former, [rows[index] for index in waiting])
+        return ReplacementStep(parts, former, [rows[index] for index in waiting])
 
     def _reserve_if_free(self, index: int) -> bool:
         row = self._rows[index]
