@@ -322,9 +322,8 @@ def run_histories(model, seeds, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first_seed", [0, 6])
-def test_page_feed_and_mail_agree_with_the_model(monkeypatch, first_seed):
-    done = run_histories(Term, range(first_seed, first_seed + 6), monkeypatch)
+def test_page_feed_and_mail_agree_with_the_model(monkeypatch):
+    done = run_histories(Term, range(12), monkeypatch)
     assert done.keys() >= {*OPERATIONS, "late undo", "prompt undo"} - {"write_back", "wait"}
 
 

@@ -24,7 +24,7 @@ from projections.rooms.planning.list_row import ListRow as ListRow
 from projections.rooms.planning.list_row import is_same_activity
 from projections.rooms.planning.list_row import room_kind as room_kind
 from projections.rooms.planning.list_row import section_key as section_key
-from projections.rooms.planning.regrouping import Regrouping, Section
+from projections.rooms.planning.regrouping import Regrouping, Section, sections_of
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import Listed, RowIds, has_become_exam_or_course, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
@@ -60,7 +60,7 @@ class RowPairing:
         self.absent_members: dict[TermBooking, list[Section]] = {}
         self._rows, self._bookings, self._list_name = rows, bookings, list_name
         self._is_unchanged, self._booking_matches_row, self._may_change = is_unchanged, has_values, may_change
-        self.faculty_ids = {row.request.faculty_id for row in rows}
+        self.faculty_ids = {faculty_id for row in rows for faculty_id, _ in sections_of(row)}
         self.paired: set[TermBooking] = set()
         """The bookings that have been matched to a row."""
 
