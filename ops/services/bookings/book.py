@@ -21,6 +21,7 @@ from ops.services.outside_accounts import outside_account_notes
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
 from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
@@ -85,8 +86,7 @@ def build_request(
     read_calendar = cache(lambda: _find_calendar(read_history(), config, booking.term or config.current_term))
     requirements, notes = _build_requirements(booking.fields, booking.days, read_calendar)
     if request.also_planned and requirements.seats:
-        details = dict(requirements.details, headcount=str(requirements.seats))
-        requirements = requirements._replace(seats=0, details=tuple(sorted(details.items())))
+        requirements = with_headcount(requirements, requirements.seats)
     return request._replace(fit=requirements), (*notes, *outside_account_notes(config, requirements.accounts))
 
 

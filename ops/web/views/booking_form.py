@@ -38,7 +38,7 @@ from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.history.booking import Booking
-from projections.rooms.policies.fewest_rooms import fewest_rooms, total_seats
+from projections.rooms.policies.fewest_rooms import rooms_for_headcount, total_seats
 from projections.rooms.queries.availability import Availability
 
 FIELDS: Final = (
@@ -116,11 +116,19 @@ class BookingForm:
             self.errors["aula"] = problems
         if is_spread or not (self.free_rooms or limits.is_for_requester):
             free = self._rooms_free_during(times, of_any_size=True)
-            checked = self.rooms if is_spread else fewest_rooms(availability.catalog, free, self._requirements.seats)
+            checked = self.rooms if is_spread else self._propose_rooms(times)
             self.lacks_seats_in_total = not checked and total_seats(free) > 0
             if checked:
                 self.checked_rooms = [room for room in checked if room in free]
                 self.combinable_rooms = sorted(free, key=lambda room: (room not in checked, -room.seats))
+
+    def _propose_rooms(self, times: Times) -> list[Room]:
+        catalog, people = self._availability.catalog, self._requirements.seats
+        free = self._availability.free_during(times) & catalog.rooms_open_to(self._faculty_id)
+        any_size = self._requirements._replace(seats=0)
+        positions = rooms_for_headcount(catalog, free, any_size, people, room_counts=(1, 1))  # the form offers labs too
+        rooms = [catalog.rooms[position] for position in positions]
+        return rooms if total_seats(rooms) >= people else []
 
     def _room_problems(self, times: Times) -> Iterator[str]:
         translate, people = self._translate, self._requirements.seats

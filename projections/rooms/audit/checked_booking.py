@@ -28,11 +28,12 @@ class CheckedBooking:
     hours: tuple[int, ...]
     weeks: int
     granted: int
-    """The number of rooms granted, which is the most that it may have at one time."""
+    """The number of rooms granted, which is the most that it may have at one time unless it has a headcount."""
     rooms: dict[str, int]
     as_labs: set[str]
     request: Requirements = ANY
     is_released: bool = False
+    is_for_one_room: bool = True
     times: int = field(init=False)
     skips_breaks: bool = field(init=False)
 

@@ -295,6 +295,8 @@ def _is_allowed_for(principals: set[str], entry: LogEntry, record: events.Record
 
 def _required_level(entry: LogEntry, record: events.Record) -> int:
     """Return the lowest format level that allows an event."""
+    if isinstance(record, events.Reserved | events.Denied) and not (record.asked_classrooms or record.asked_labs):
+        return 6
     is_for_visitor = type(record) is directory.GrantCreated and "visitor" in Grant(*record.grant).principals
     if is_for_visitor or _sets_field(record, "assignments"):
         return 4

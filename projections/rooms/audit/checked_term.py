@@ -39,6 +39,7 @@ class CheckedAllocation:
     granted: int = 0
     single_classrooms: list[str] = field(default_factory=list)
     single_labs: list[str] = field(default_factory=list)
+    is_for_one_room: bool = True
 
     def single_rooms(self) -> list[str]:
         return self.single_classrooms + self.single_labs
@@ -52,6 +53,7 @@ class CheckedAllocation:
         request = self.request if isinstance(self.request, Requirements) else Requirements.from_stored(self.request)
         booking = CheckedBooking(request.hours, request.weeks, self.granted, {}, {*self.labs, *self.mobile}, request)
         booking.rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), booking.times)
+        booking.is_for_one_room = self.is_for_one_room
         return booking
 
     def rooms_by_kind(self) -> tuple[tuple[str, ...], ...]:

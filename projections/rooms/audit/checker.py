@@ -297,7 +297,7 @@ class RoomsChecker:
         rooms_before = {
             transaction: dict(occupancy.bookings[transaction].rooms) for transaction in amended_transactions
         }
-        for transaction in sorted(occupancy.correct(correction, term.rooms.order)):
+        for transaction in sorted(occupancy.correct(correction, term.rooms.order, self._directory.format_level)):
             booking = occupancy.bookings[transaction]
             for room, times in booking.rooms.items() if transaction in rooms_before else ():
                 if times & ~rooms_before[transaction].get(room, 0) and not is_open_to(term, room, transaction[0]):
@@ -384,6 +384,7 @@ class RoomsChecker:
                 weeks=previous.weeks,
                 request=previous.request,
                 granted=previous.granted,
+                is_for_one_room=previous.is_for_one_room,
             )
             self._occupy_rooms(term, transaction, allocation)
             term.confirmed.put(transaction, allocation)
@@ -512,12 +513,24 @@ class RoomsChecker:
             weeks_of(reserved_event.weeks),
             request,
             len(rooms),
+            is_for_one_room=reserved_event.asked_classrooms + reserved_event.asked_labs == 1,
         )
         self._occupy_rooms(term, transaction, allocation)
         if term.dated is not None:
             term.dated.add(transaction, allocation.booking())
         classrooms, labs = labs_from, len(positions) - labs_from
-        if classrooms != reserved_event.asked_classrooms or labs != reserved_event.asked_labs:
+        if not (reserved_event.asked_classrooms or reserved_event.asked_labs):
+            people = dict(allocation.booking().request.details).get("headcount", "")
+            seats = [catalog.seats[room] for room in rooms]
+            if (
+                not (rooms and people.isdecimal())
+                or sum(seats) - min(seats) >= int(people)
+                or (sum(seats) < int(people) and not reserved_event.partial)
+            ):
+                self._report_violation(
+                    "conservation", f"{format_transaction(transaction)} is granted the wrong number of seats"
+                )
+        elif classrooms != reserved_event.asked_classrooms or labs != reserved_event.asked_labs:
             is_fewer = classrooms <= reserved_event.asked_classrooms and labs <= reserved_event.asked_labs
             if not (reserved_event.partial and is_fewer):
                 self._report_violation(

@@ -154,7 +154,7 @@ class DatedOccupancy:
         is_split = any(times != booking.times for booking in self.bookings.values() for times in booking.rooms.values())
         return is_split or any(times not in (0, EVERYTHING) for times in self._closed_times.values())
 
-    def correct(self, corrected: events.Corrected, order: Sequence[str]) -> set[Transaction]:
+    def correct(self, corrected: events.Corrected, order: Sequence[str], format_level: int = 0) -> set[Transaction]:
         """Apply a correction, and return the transactions that it changes. `order` lists the room ids by position."""
         scope = EVERYTHING if corrected.at is None else times_of_periods(corrected.at)
         if corrected.at is not None and not (corrected.at and all(map(any, corrected.at))):
@@ -170,7 +170,7 @@ class DatedOccupancy:
             changes[faculty_id, transaction_id_of(request_id)].append(change)
         for transaction, room_changes in changes.items():
             old_uses.setdefault(transaction, self._use_of(self.bookings[transaction]))
-            self._move(transaction, room_changes, scope, order)
+            self._move(transaction, room_changes, scope, order, format_level)
         if corrected.at is not None and self.calendar is not None:
             for transaction, old in unamended.items():
                 problem = date_rules.find_changed_past(old, self.bookings[transaction], scope, self.calendar)
@@ -208,7 +208,9 @@ class DatedOccupancy:
                 closed_rooms.append(room)
         return closed_rooms
 
-    def _move(self, transaction: Transaction, changes: Sequence[Any], scope: int, order: Sequence[str]) -> None:
+    def _move(
+        self, transaction: Transaction, changes: Sequence[Any], scope: int, order: Sequence[str], format_level: int
+    ) -> None:
         booking, arrivals = self.bookings[transaction], []
         rooms_before, as_labs = dict(booking.rooms), set(booking.as_labs)
         for position, destination, *optional_fields in changes:
@@ -234,7 +236,10 @@ class DatedOccupancy:
                     "double-grant", f"room {room} is granted to {format_transaction(transaction)} twice"
                 )
             booking.rooms[room] = booking.rooms.get(room, 0) | times
-        if len(_times_by_overlap_count(booking.rooms.values())) > booking.granted:
+        room_count = len(_times_by_overlap_count(booking.rooms.values()))
+        if format_level >= 6 and not booking.is_for_one_room and "headcount" in dict(booking.request.details):
+            booking.granted = max(booking.granted, room_count)  # it keeps the rooms if its headcount is removed
+        if room_count > booking.granted:
             self._report_violation(
                 "conservation", f"{format_transaction(transaction)} has more rooms than it was granted"
             )

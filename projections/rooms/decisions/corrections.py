@@ -25,6 +25,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.correction_results import CorrectedAllocation, allocations_after, closures_after
 from projections.rooms.decisions.blocking_requests import PendingRequests, suitable_rooms
+from projections.rooms.decisions.exam_seating import ExamSeating
 from projections.rooms.decisions.field_validation import term_reason, truncate_reason
 from projections.rooms.decisions.missing_rooms import missing_rooms
 from projections.rooms.decisions.past_meetings import changed_past_day
@@ -51,7 +52,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
-from projections.rooms.domain.placements import Move, meeting_periods, move_during
+from projections.rooms.domain.placements import Move, meeting_periods, move_during, unchanged_meetings
 from projections.rooms.domain.term_rules import OPERATOR_ROLE, ROOM_CLOSED, Rejection
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.event_encoding import correction_event, with_stamp
@@ -181,9 +182,17 @@ class _CorrectionAttempt:
         for section in requested_changes.sections.values():
             if section.is_amended:
                 self._apply_amendment(free_rooms, section)
-        failed_steps = ReplacementSearch(
-            self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split_rooms
-        ).run()
+        search = ReplacementSearch(self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split_rooms)
+        failed_steps = search.run()
+        if any(step.is_open and step.section.counts_seats for step in requested_changes.steps):
+            # Rooms can be vacated only in the pieces in which they were taken, so the exams need a new copy.
+            free_rooms = vacated_rooms.copy()
+            self._apply_closures(free_rooms, event, closures)
+            for section in requested_changes.sections.values():
+                for room, times, _ in section.decided_placements():
+                    self._take_room(free_rooms, room, times, section.fit.times)
+            seating = ExamSeating(self._catalog, free_rooms, search.excluded_rooms)
+            failed_steps = seating.run(requested_changes.steps, failed_steps, self._command.allow_unplaced)
         if failed_steps := [
             step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
         ]:
@@ -318,6 +327,12 @@ class _CorrectionAttempt:
                 self._requested_changes.add(
                     Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred_room)
                 )
+        has_new_size = section.sets_seats or section.fit.headcount != section.stored.fit.headcount
+        if section.counts_seats and not exact and (has_new_size or section.is_rescheduled):
+            move = Move(None, None, Times.of(section.fit.times) - section.untouched_meetings)
+            if not has_new_size:  # cancelling one meeting is no reason to move the others
+                move = move._replace(times=move.times - unchanged_meetings(section.stored.hours, section.fit.times))
+            self._requested_changes.add(Step(section, move, is_open=True, is_optional=True, is_for_seats=True))
 
     def _needs_larger_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Return whether an amendment is a reason to leave a room that is too small. New details are not."""
@@ -369,6 +384,8 @@ class _CorrectionAttempt:
     def _move_needs_explicit_times(self, section: AffectedAllocation, move: Move) -> bool:
         """Return whether a move cannot be stated without times, both in the log and when a page sends it back."""
         room, destination, times, _ = move
+        if room is None and section.counts_seats:  # without times, it would fill only the gaps
+            return True
         hours, scopes = section.fit.times, {self._requested_changes.scope, section.scope}
         if any(times != move_during(section.placements, hours, room, destination, scope).times for scope in scopes):
             return True
@@ -488,9 +505,13 @@ class _CorrectionAttempt:
             "hours": hour_texts(requirements.hours),
             "weeks": week_texts(requirements.weeks),
         }
+        if step.is_for_seats:
+            values["people"] = people = step.section.headcount
+            text = f"too few seats are free{requirements.times_suffix} for the {people} people of {program}"
+            requirements = step.section.fit
         rooms = suitable_rooms(self._catalog, step.section.key[0], requirements, is_lab=step.move.as_lab)
         requests = PendingRequests(self._state, self._term, ignored=self.displaced_requests)
-        unplaced_times = NEVER
+        unplaced_times = step.move.times if step.is_for_seats else NEVER
         for move in step.result:  # the search has already taken rooms for the other meetings
             if move.to is None:
                 unplaced_times |= move.times

@@ -94,7 +94,9 @@ _NAME_CHARS_MAX: Final = 60
 
 _MORE_CHARS: Final = len(", …")
 
-_COUNT_RULE: Final = f"must be 0 to {ROOMS_PER_REQUEST_MAX}, and at least one room must be requested"
+_COUNT_RULE: Final = (
+    f"must be 0 to {ROOMS_PER_REQUEST_MAX}, and at least one room must be requested, or a headcount without puestos"
+)
 _ID_RULE: Final = f"must be 0 to {ID_MAX}"
 _LABELS_RULE: Final = f"must be at most {LABELS_ASKED_MAX} labels, printable and composed (Unicode NFC)"
 _DATE_RULE: Final = "must be a date such as 2026-08-31"
@@ -187,7 +189,9 @@ def is_text(value: str) -> bool:
 
 def find_bad_field(command: Reserve) -> str | None:
     """Return the wire-format name of a request's first invalid field, or None if all are valid."""
-    if not 0 <= command.classrooms <= ROOMS_PER_REQUEST_MAX or not (command.classrooms or command.labs):
+    if not 0 <= command.classrooms <= ROOMS_PER_REQUEST_MAX:
+        return "salones"
+    if not (command.classrooms or command.labs or (command.fit and is_valid_spread(command.fit))):
         return "salones"
     if not 0 <= command.labs <= ROOMS_PER_REQUEST_MAX:
         return "laboratorios"
@@ -206,6 +210,11 @@ def find_bad_field(command: Reserve) -> str | None:
     if command.hold_ms is not None and not HOLD_MS_MIN <= command.hold_ms <= HOLD_MS_MAX:
         return "plazo_ms"
     return None if command.fit is None else bad_requirements_field(command.fit)
+
+
+def is_valid_spread(requirements: Requirements) -> bool:
+    """Return whether requirements suit a request for zero rooms."""
+    return 0 < requirements.headcount <= SEATS_MAX and not requirements.seats
 
 
 def bad_requirements_field(requirements: Requirements) -> str | None:

@@ -34,19 +34,22 @@ def find_likely_mistake(state: WriteModel, command: Reserve, term: Term | None) 
         reason = f"the term (semester) {command.term} is spelled like the existing term {similar_term}"
         return _refusal(command, commands.SIMILAR_NAME, reason, similar_term)
     latest_request = _latest_request(state, command, term)
-    if latest_request is None or latest_request[1] != (command.classrooms, command.labs, (command.fit or ANY).identity):
+    if latest_request is None or latest_request[1] != _content(command.classrooms, command.labs, command.fit):
         return None
     reason = f"the program already has an identical request in this term: transaction {latest_request[0]}"
     return _refusal(command, commands.REPEATED, reason, latest_request[0])
+
+
+def _content(classrooms: int, labs: int, requirements: Requirements | None) -> tuple[object, ...]:
+    fit = requirements or ANY
+    return classrooms, labs, fit.identity, 0 if classrooms or labs else fit.headcount
 
 
 def _refusal(command: Reserve, code: str, reason: str, known: str) -> Result:
     return Result(command.transaction_id, commands.INVALID, code, truncate_reason(reason), known=known)
 
 
-def _latest_request(
-    state: WriteModel, command: Reserve, term: Term
-) -> tuple[str, tuple[int, int, tuple[object, ...]]] | None:
+def _latest_request(state: WriteModel, command: Reserve, term: Term) -> tuple[str, tuple[object, ...]] | None:
     """Return the id and content of the program's latest request that has confirmed or held rooms, or None."""
     program = command.faculty_id, command.program_id
     latest_request, latest_seq = None, 0
@@ -55,7 +58,7 @@ def _latest_request(
         latest_seq = outcome.seq
         latest_request = (
             transaction_id_of(request_id),
-            (outcome.asked_classrooms, outcome.asked_labs, outcome.fit.identity),
+            _content(outcome.asked_classrooms, outcome.asked_labs, outcome.fit),
         )
     for hold in state.holds.holds_in_term(term):
         reserved_event = hold.reserved
@@ -63,10 +66,8 @@ def _latest_request(
             latest_seq = hold.seq
             latest_request = (
                 transaction_id_of(hold.request_id),
-                (
-                    reserved_event.asked_classrooms,
-                    reserved_event.asked_labs,
-                    (recorded_requirements_of(reserved_event) or ANY).identity,
+                _content(
+                    reserved_event.asked_classrooms, reserved_event.asked_labs, recorded_requirements_of(reserved_event)
                 ),
             )
     return latest_request
@@ -82,7 +83,7 @@ def why_no_room_fits(catalog: Catalog, classrooms: int, labs: int, fit: Requirem
         if normalize_name(label) not in index.labelled:
             return _unknown_label_reason(catalog, label)
     suitable_rooms = rooms_suitable_for(catalog, fit)
-    if classrooms and not suitable_rooms & ~index.labs:
+    if (classrooms or not labs) and not suitable_rooms & ~index.labs:
         return _unmet_requirement_reason(catalog, CLASSROOM, index.everywhere.rooms & ~index.labs, fit)
     return _unmet_requirement_reason(catalog, LAB, index.everywhere.rooms, fit) if labs and not suitable_rooms else None
 

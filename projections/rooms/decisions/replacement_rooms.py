@@ -11,6 +11,7 @@ from projections.rooms import commands
 from projections.rooms.decisions.requested_changes import CorrectionRefused, Step
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import each_week, spans_of
 from projections.rooms.domain.periods import WHOLE_DAYS, Span, Times
 from projections.rooms.domain.placements import Move
@@ -36,7 +37,7 @@ class ReplacementSearch:
         self._date_search_count = 0
         self._unresolved_steps = [step for step in steps if step.is_open]
         vacated_rooms = (step.move.room for step in self._unresolved_steps if not step.section.is_amended)
-        self._excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
+        self.excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
 
     def run(self) -> list[Step]:
         """Set the result of each step, starting with the one that has the fewest candidates.
@@ -45,6 +46,9 @@ class ReplacementSearch:
         """
         failed_steps = []
         for step in self._sorted_steps():
+            if step.is_for_seats:
+                step.result = [step.move]
+                continue
             if step.is_optional:
                 self._move_to_larger_room(step)
                 continue
@@ -126,7 +130,7 @@ class ReplacementSearch:
         return self._allowed_rooms(step, self._scratch_occupancy.free_during(times, step.section.fit.times))
 
     def _allowed_rooms(self, step: Step, room_mask: int) -> int:
-        free_rooms = room_mask & ~self._excluded_rooms
+        free_rooms = room_mask & ~self.excluded_rooms
         allowed_rooms = self._catalog.rooms_open_to(step.section.key[0])
         return free_rooms & (
             allowed_rooms if step.preferred is None else allowed_rooms | self._catalog.bits[step.preferred]
@@ -157,6 +161,8 @@ def replacement_requirements(catalog: Catalog, step: Step) -> Requirements:
     requirements, room = step.section.fit, step.preferred if step.move.room is None else step.move.room
     if requirements.earlier_seats:
         requirements = requirements._replace(seats=step.section.seats_during(step.move.times))
+    if step.section.is_spread:
+        return requirements._replace(seats=max(_unseated_without(catalog, step), 0))
     if step.section.headcount:  # a smaller room would leave some of the people without a seat
         seats = _unseated_per_missing_room(catalog, step) if room is None else catalog.rooms[room].seats
         return requirements._replace(seats=max(seats, requirements.seats))
@@ -165,9 +171,16 @@ def replacement_requirements(catalog: Catalog, step: Step) -> Requirements:
     return requirements._replace(seats=catalog.rooms[room].seats)
 
 
+def _unseated_without(catalog: Catalog, step: Step) -> int:
+    """Return the number of people whom a booking's other rooms do not seat."""
+    move, section = step.move, step.section
+    others = (room for room, times, _ in section.placements if room != move.room and not move.times - times)
+    return section.headcount - seats_in(catalog, others)
+
+
 def _unseated_per_missing_room(catalog: Catalog, step: Step) -> int:
     """Return the capacity that replaces a room which was lost earlier, and whose size is therefore unknown."""
     section = step.section
-    kept = [catalog.rooms[room].seats for room, times, _ in section.placements if not step.move.times - times]
-    missing_count = section.stored.asked_classrooms + section.stored.asked_labs - len(kept)
-    return ceil((section.headcount - sum(kept)) / max(missing_count, 1))
+    kept_count = sum(not step.move.times - placement.times for placement in section.placements)
+    missing_count = section.stored.asked_classrooms + section.stored.asked_labs - kept_count
+    return ceil(_unseated_without(catalog, step) / max(missing_count, 1))

@@ -13,13 +13,18 @@ from es.limits import ENTRY_BYTES_MAX
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.decisions.amendments import apply_amendment
-from projections.rooms.decisions.field_validation import bad_field_reason, bad_periods_reason, bad_requirements_field
+from projections.rooms.decisions.field_validation import (
+    bad_field_reason,
+    bad_periods_reason,
+    bad_requirements_field,
+    is_valid_spread,
+)
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
-from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL, SIXTH_LEVEL
+from projections.rooms.domain.catalog import LAB, SEATS_MAX, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
-from projections.rooms.domain.headcount import uses_headcount
+from projections.rooms.domain.headcount import times_without_enough_seats, uses_headcount, with_headcount
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
@@ -86,6 +91,16 @@ class AffectedAllocation:
     """The times to which the correction applies for this allocation."""
     calendar: TermCalendar | None = None
     sets_seats: bool = False
+    may_add_rooms: bool = False
+    """Whether the format level lets a booking with a headcount have more rooms than it was granted."""
+
+    @property
+    def is_spread(self) -> bool:
+        return not (self.stored.asked_classrooms or self.stored.asked_labs)
+
+    @property
+    def counts_seats(self) -> bool:
+        return self.may_add_rooms and bool(self.headcount)
 
     @property
     def headcount(self) -> int:
@@ -120,12 +135,16 @@ class AffectedAllocation:
         """Return the placements that no step moves."""
         return apply_moves(self.placements, [Move(step.move.room, None, step.move.times) for step in self.steps])
 
+    def decided_placements(self) -> Placements:
+        return apply_moves(self.placements, [move for step in self.steps for move in step.result])
+
 
 @dataclass(slots=True, eq=False)
 class Step:
     """One requested move. If `is_open`, the server chooses its rooms, and `preferred` is tried first.
 
     An optional step leaves the section where it is if there is no room. `result` holds the moves that were decided.
+    A step that `is_for_seats` is left to `ExamSeating`, instead of getting exactly one room.
     """
 
     section: AffectedAllocation
@@ -134,6 +153,7 @@ class Step:
     preferred: int | None = None
     is_optional: bool = False
     result: list[Move] = field(default_factory=list)
+    is_for_seats: bool = False
 
 
 def check_event_size(size_bytes: int) -> None:
@@ -227,6 +247,7 @@ class RequestedChanges:
         return remaining_times if was_in_use else scope.times
 
     def add(self, step: Step) -> None:
+        step.is_for_seats |= step.section.is_spread
         self.steps.append(step)
         step.section.steps.append(step)
 
@@ -266,6 +287,7 @@ class RequestedChanges:
             placements,
             scope=self._scope_for(requirements).times,
             calendar=term.calendar,
+            may_add_rooms=self._state.directory.format_level >= SIXTH_LEVEL,
         )
         return self.sections[key]
 
@@ -287,6 +309,8 @@ class RequestedChanges:
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
+        if section.is_spread:
+            requirements = self._with_new_headcount(section, requirements, amendment)
         names_instructors = amendment.accounts is not None or amendment.assignments is not None
         if names_instructors and self._state.directory.format_level < SETTINGS_LEVEL:
             requirements = self._with_undivided_instructors(requirements, amendment)
@@ -306,6 +330,24 @@ class RequestedChanges:
         if requirements != section.stored.fit:
             self.amendments.append(Amended.from_difference(section.key, section.stored.fit, requirements))
             self._count_event_bytes(self.amendments[-1])
+
+    def _with_new_headcount(
+        self, section: AffectedAllocation, requirements: Requirements, amendment: Amendment
+    ) -> Requirements:
+        """Read the `seats` of a spread booking's amendment as its headcount, which has no history by date."""
+        command, name = self._command, section_name(self._state, section.key)
+        # An exact amendment repeats the stored 0 if it has nothing else to state.
+        if amendment.seats is not None and (amendment.seats or not command.exact):
+            is_limited = command.first or command.last or command.at is not None
+            meetings = requested_times(self._term.calendar, section.fit.times)
+            if is_limited and meetings - whole_meetings(section.fit.times, section.scope):
+                message = f"{name} has one headcount for all its meetings; change it without dates"
+                raise CorrectionRefused(commands.BAD_FIELD, message)
+            requirements = with_headcount(requirements, amendment.seats)
+        if not is_valid_spread(requirements):
+            message = f"{name} is spread over rooms by its headcount; give a number from 1 to {SEATS_MAX}"
+            raise CorrectionRefused(commands.BAD_FIELD, message)
+        return requirements
 
     def _with_undivided_instructors(self, requirements: Requirements, amendment: Amendment) -> Requirements:
         """Give every meeting to an amendment's accounts, because the log's format level allows nothing else."""
@@ -368,7 +410,8 @@ class RequestedChanges:
         # A section's further changes may merge with its first, and an amended section may get its own room again.
         if move.room != move.to and not section.steps and not section.is_amended:
             self._count_event_bytes(section.key)
-        self.add(Step(section, move, is_open=change.to is None))
+        is_for_seats = section.counts_seats and not change.room and bool(move.times - _times_lacking_rooms(section))
+        self.add(Step(section, move, is_open=change.to is None, is_for_seats=is_for_seats))
 
     def _move_out_of_room(self, section: AffectedAllocation, change: PlacementChange) -> Move:
         """Return a change's move without its new room, unless the section is not where the change expects it."""
@@ -383,17 +426,24 @@ class RequestedChanges:
         move = move_during(section.placements, hours, room, None, scope)
         requested_meetings = move_during(section.placements, hours, None, None, scope).times
         if room is None and not any(period):
-            section.levels = section.levels or times_by_overlap_count(
-                placement.times for placement in section.placements
-            )
-            move = move._replace(
-                times=requested_meetings - _times_with_enough_rooms(section.levels, _granted_room_count(section))
-            )
+            gaps = requested_meetings & (_times_lacking_rooms(section) | self._times_lacking_seats(section))
+            # A request for all week has no period in which to state the room that a preview or an undo adds.
+            move = move._replace(times=gaps or (move.times if change.to and self._may_exceed_grant(section) else NEVER))
         if not move.times or (any(period) and move.times != requested_meetings):
             time_text = "now" if scope == ALWAYS else "at these times now"
             problem = f"has no room {change.room}" if change.room else "lacks no room"
             raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} {problem} {time_text}")
         return move
+
+    def _times_lacking_seats(self, section: AffectedAllocation) -> Times:
+        if not section.counts_seats:
+            return NEVER
+        times = Times.of(section.fit.times)
+        return times_without_enough_seats(section.headcount, self._term.catalog, section.placements, times)
+
+    def _may_exceed_grant(self, section: AffectedAllocation) -> bool:
+        """Return whether rooms may be added without a gap. The read position keeps two senders from both doing so."""
+        return section.counts_seats and bool(self._command.read_seq or section.leaving or section.is_amended)
 
     def _check_added_rooms(self, section: AffectedAllocation) -> None:
         """Check that added rooms only fill gaps, and determine whether each serves as a classroom or as a lab."""
@@ -411,13 +461,16 @@ class RequestedChanges:
         classroom_levels = times_by_overlap_count(placed_times for placed_times, as_lab in rooms if not as_lab)
         for step in additions:
             _, destination, times, _ = step.move
-            if _times_with_enough_rooms(levels, _granted_room_count(section)) & times:
+            surplus = (
+                times if section.is_spread else _times_with_enough_rooms(levels, _granted_room_count(section)) & times
+            )
+            if surplus and not self._may_exceed_grant(section) and surplus - self._times_lacking_seats(section):
                 raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} lacks no room at these times now")
             is_lab = destination is not None and self._term.catalog.rooms[destination].kind == LAB
             if is_lab and classrooms == _granted_room_count(section):
                 raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} needs a classroom, not a lab")
             times_with_all_classrooms = _times_with_enough_rooms(classroom_levels, classrooms)
-            as_lab = is_lab or times_with_all_classrooms.overlaps(times)
+            as_lab = is_lab or (not classrooms if surplus else times_with_all_classrooms.overlaps(times))
             step.move = step.move._replace(as_lab=as_lab)
             levels = times_by_overlap_count([times], levels)
             classroom_levels = classroom_levels if as_lab else times_by_overlap_count([times], classroom_levels)
@@ -434,6 +487,14 @@ def _check_values(requirements: Requirements) -> None:
 
 def _granted_room_count(section: AffectedAllocation) -> int:
     return len(section.stored.classrooms + section.stored.labs + section.stored.mobile)
+
+
+def _times_lacking_rooms(section: AffectedAllocation) -> Times:
+    """Return the times at which a section has fewer rooms than it was granted. A spread one has no such number."""
+    if section.is_spread:
+        return NEVER
+    section.levels = section.levels or times_by_overlap_count(placement.times for placement in section.placements)
+    return ALWAYS - _times_with_enough_rooms(section.levels, _granted_room_count(section))
 
 
 def _times_with_enough_rooms(levels: list[Times], room_count: int) -> Times:

@@ -41,8 +41,9 @@ from projections.rooms.decisions.results import invalid_result as invalid_result
 from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.directory.events import ProgramAliased
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL, SIXTH_LEVEL
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import has_past_meeting, limit_from_today, resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements
@@ -51,8 +52,9 @@ from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.event_encoding import event_of
 from projections.rooms.events import faculty_actor
-from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
+from projections.rooms.policies.base import FEWEST_ROOMS, PLANNED, Policy, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, choose_rooms
+from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.policies.planned import planned_room, planned_rooms
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.term import Term
@@ -186,6 +188,8 @@ def _decide_new_request(
         if command.fit.accounts and state.directory.format_level < POSITIONS_LEVEL:
             return ReadResult(not_activated_result(command.transaction_id))
         if command.fit.assignments and state.directory.format_level < SETTINGS_LEVEL:
+            return ReadResult(not_activated_result(command.transaction_id))
+        if not (command.classrooms or command.labs) and state.directory.format_level < SIXTH_LEVEL:
             return ReadResult(not_activated_result(command.transaction_id))
         sender_day = command.fit.since
         try:
@@ -430,6 +434,8 @@ def _select_rooms(
     free_mask = term.free_at(() if requirements is None else requirements.times) & catalog.rooms_open_to(
         command.faculty_id
     )
+    if command.fit is not None and not (classrooms or labs):
+        return _select_spread_rooms(catalog, free_mask, command, command.fit)
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
         rooms = room, *command.also_planned
@@ -442,6 +448,19 @@ def _select_rooms(
         selection = choose_rooms(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
         policy_number = policy.number
     return selection, policy_number, _shortage_alert_codes(command, selection, free_mask & catalog.labs)
+
+
+def _select_spread_rooms(
+    catalog: Catalog, free_mask: int, command: Reserve, fit: Requirements
+) -> tuple[RoomSelection | None, int, tuple[str, ...]]:
+    """Decide a spread request like `_select_rooms`. Its planned room counts only if that seats everyone."""
+    if command.planned is not None:
+        selection = planned_room(catalog, free_mask, 1, 0, fit._replace(seats=fit.headcount), command.planned)
+        if selection or command.planned_only:
+            return selection, PLANNED, () if selection else (commands.NOT_ENOUGH_ROOMS,)
+    selection = choose_by_fit(catalog, free_mask, 0, 0, command.partial, fit)
+    is_seated = selection and seats_in(catalog, selection.classrooms) >= fit.headcount
+    return selection, FEWEST_ROOMS, () if is_seated else (commands.NOT_ENOUGH_ROOMS,)
 
 
 def _room_count(selection: RoomSelection | None) -> int:

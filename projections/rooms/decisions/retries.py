@@ -107,6 +107,8 @@ def _differing_fields(
     )
     if command.program == EVENTS_PROGRAM and stored_requirements.title != (command.fit or ANY).title:
         return [name_on_wire("details")]
+    if old == new and not (command.classrooms or command.labs):
+        return [] if stored_requirements.headcount == requested_requirements.headcount else ["headcount"]
     values = zip((*_COMPARED_FIELDS, *_IDENTITY_FIELDS), old, new, strict=True)
     return [field for field, old_value, new_value in values if old_value != new_value]
 

@@ -34,7 +34,10 @@ TABLES_LEVEL: Final = 5
 """Allows a list's whole table of columns, the answers for room lists, and one program for each faculty's events."""
 
 SIXTH_LEVEL: Final = 6
-"""Allows the SHA-256 of an imported file, and origins that record whether rooms were kept."""
+"""Allows the SHA-256 of an imported file, and origins that record whether rooms were kept.
+
+Also allows spread requests, and more rooms than were granted for a booking with a headcount.
+"""
 
 NEWEST_LEVEL: Final = SIXTH_LEVEL
 

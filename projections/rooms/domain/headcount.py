@@ -1,11 +1,16 @@
-"""Internal: compare the total seats of a booking's rooms with `Requirements.headcount`."""
+"""Internal: compare the total seats of a booking's rooms with `Requirements.headcount`.
+
+A request for zero classrooms and zero labs is *spread*: it gets as many classrooms as its headcount needs.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
-from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.placements import Placements, unplaced_times
+from projections.rooms.domain.requirements import Requirements
 
 
 def uses_headcount(room_count: int) -> bool:
@@ -25,3 +30,26 @@ def unseated_people(headcount: int, rooms: Mapping[Room, Times]) -> dict[int, Ti
                 if part and left > 0:
                     shortages[left] = shortages.get(left, NEVER) | part
     return shortages
+
+
+def with_headcount(requirements: Requirements, people: int) -> Requirements:
+    """Return requirements for this many people in total, instead of a number of seats in each room."""
+    details = dict(requirements.details, headcount=str(people))
+    return requirements._replace(seats=0, earlier_seats=(), details=tuple(sorted(details.items())))
+
+
+def seats_in(catalog: Catalog, positions: Iterable[int]) -> int:
+    return sum(catalog.rooms[position].seats for position in positions)
+
+
+def times_without_enough_seats(headcount: int, catalog: Catalog, placements: Placements, times: Times) -> Times:
+    """Return the part of `times` at which a booking has too few seats, or no room."""
+    rooms = {catalog.rooms[room]: room_times & times for room, room_times, _ in placements}
+    return union(unseated_people(headcount, rooms).values()) | (times - union(rooms.values()))
+
+
+def times_without_room(headcount: int, placements: Placements, requirements: Requirements) -> Times:
+    """Return `unplaced_times`, except that the number of rooms may vary from date to date if there is a headcount."""
+    if not headcount:
+        return unplaced_times(placements, requirements.times)
+    return Times.of(requirements.times) - union(placement.times for placement in placements)

@@ -104,11 +104,15 @@ BEST_FIT: Final = "best-fit/1"
 PLANNED: Final = 3
 """The number of the policy for requests that get their planned room (`projections.rooms.policies.planned`)."""
 
+FEWEST_ROOMS: Final = 5
+"""The number of the policy for spread requests (`projections.rooms.policies.fewest_rooms`)."""
+
 POLICY_NAMES: Final[dict[int, str]] = {
     **{policy.number: policy.name for policy in POLICIES.values()},
     2: BEST_FIT,
     PLANNED: "planned/1",
     OVER_CAPACITY: "over-capacity/1",
+    FEWEST_ROOMS: "fewest-rooms/1",
 }
 
 

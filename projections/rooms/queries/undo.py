@@ -411,7 +411,8 @@ def _reversal_changes(reversal: _Reversal) -> Iterator[Change | PlacementChange]
     for room, destination, times, _ in reversal.moves:
         old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, destination))
         change = PlacementChange(*reversal.booking.key, old_room, new_room)
-        if times == Times.of(reversal.hours):
+        # Without times, a room is added only to the meetings that lack one, or that lack seats.
+        if times == Times.of(reversal.hours) and not (room is None and reversal.booking.headcount and reversal.hours):
             yield change.as_simple_change()
         else:
             periods = meeting_periods(reversal.hours, times)

@@ -26,8 +26,12 @@ def test_proposal_is_as_good_as_the_best_of_all_combinations():
         free, people = random.sample(rooms, 8), random.randint(1, 220)
         selections = [each for count in range(7) for each in combinations(free, count) if seats_everyone(each, people)]
         proposal = fewest_rooms(Catalog.of(rooms), free, people)
-        assert cost(proposal) == min(map(cost, selections), default=cost([])), seed
-        assert not proposal or (seats_everyone(proposal, people) and set(proposal) <= set(free)), seed
+        assert set(proposal) <= set(free), seed
+        if selections:
+            assert seats_everyone(proposal, people) and cost(proposal) == min(map(cost, selections)), seed
+        else:
+            disjoint = (each for count in range(7) for each in combinations(free, count) if seats_everyone(each, 0))
+            assert seats_everyone(proposal, max(map(total_seats, disjoint))), seed
 
 
 def test_labs_and_large_halls_stay_free_if_other_rooms_suffice():

@@ -1,0 +1,145 @@
+"""Internal: give enough seats to the bookings with a headcount that a correction displaces or amends."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import zip_longest
+from typing import Final
+
+from projections.rooms import commands
+from projections.rooms.decisions.requested_changes import AffectedAllocation, CorrectionRefused, Step
+from projections.rooms.decisions.scratch_occupancy import FreeRooms
+from projections.rooms.domain.catalog import LAB, Catalog
+from projections.rooms.domain.headcount import seats_in, times_without_enough_seats
+from projections.rooms.domain.meeting_times import each_week, spans_of
+from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
+from projections.rooms.domain.placements import Move, Placements, apply_moves
+from projections.rooms.policies.fewest_rooms import rooms_for_headcount
+
+SEARCHES_MAX: Final = 1_000
+"""Maximum number of times that one correction combines rooms. Like `DATE_SEARCHES_MAX`, it bounds the decision."""
+
+
+class ExamSeating:
+    """Runs after `ReplacementSearch`, and rewrites the results of the steps of each exam that lacks seats.
+
+    `scratch` holds the `decided_placements` of every section of the correction.
+    """
+
+    def __init__(self, catalog: Catalog, scratch: FreeRooms, excluded_rooms: int) -> None:
+        self._catalog, self._scratch, self._excluded_rooms = catalog, scratch, excluded_rooms
+        self._search_count = 0
+
+    def run(self, steps: Sequence[Step], failed_steps: Sequence[Step], allow_shortage: bool) -> list[Step]:
+        """Seat the largest exam first. With `allow_shortage`, those that do not fit then take what is left.
+
+        Return the steps that have failed, given those that `ReplacementSearch` could not fill.
+        """
+        sections = dict.fromkeys(step.section for step in steps if step.section.counts_seats)
+        exams = waiting = sorted(filter(self._unseated_times, sections), key=lambda exam: -exam.headcount)
+        # An exam that is seated may give up rooms that an earlier one needs.
+        while len(unseated := [exam for exam in waiting if not self._seat(exam)]) < len(waiting):
+            waiting = unseated
+        for exam in waiting if allow_shortage else ():
+            self._seat(exam, allow_shortage=True)
+        remaining = []
+        for step in failed_steps:
+            step.is_for_seats = step.section in exams
+            if not step.is_for_seats:
+                remaining.append(step)
+        for exam in waiting:
+            times = self._unseated_times(exam)
+            needed = (step for step in exam.steps if step.is_open and step.is_for_seats and not step.is_optional)
+            remaining += (step for step in needed if step.move.times.overlaps(times))
+        return remaining
+
+    def _unseated_times(self, exam: AffectedAllocation) -> Times:
+        """Return the meetings that the correction leaves to the server, and for which it has found too few seats."""
+        return self._scratch.effective_times(self._open_times(exam), exam.fit.times)
+
+    def _open_times(self, exam: AffectedAllocation) -> Times:
+        times = union(step.move.times for step in exam.steps if step.is_open)
+        return times_without_enough_seats(exam.headcount, self._catalog, exam.decided_placements(), times)
+
+    def _seat(self, exam: AffectedAllocation, *, allow_shortage: bool = False) -> bool:
+        """Return whether everyone has a seat afterwards."""
+        placements, hours = exam.decided_placements(), exam.fit.times
+        for room, times, _ in placements:
+            self._scratch.vacate_during(self._catalog.bits[room], times, hours)
+        sets = [placement.times for placement in placements] + [step.move.times for step in exam.steps]
+        parts = _divide(self._open_times(exam), sets)
+        moves = [move for part in parts for move in self._find_moves(exam, placements, part, allow_shortage)]
+        if moves:
+            _set_result(exam, apply_moves(placements, moves))
+        for room, times, _ in exam.decided_placements():
+            self._scratch.take_during(self._catalog.bits[room], times, hours)
+        return not self._unseated_times(exam)
+
+    def _find_moves(
+        self, exam: AffectedAllocation, placements: Placements, times: Times, allow_shortage: bool
+    ) -> Iterator[Move]:
+        """Try the same rooms for all of `times`, then for each weekly meeting, then for each date."""
+        if not (dates := self._scratch.effective_times(times, exam.fit.times)):
+            return
+        old_rooms = [placement.room for placement in placements if placement.times.overlaps(times)]
+        rooms = self._choose_rooms(exam, old_rooms, times)
+        if seats_in(self._catalog, rooms) < exam.headcount:
+            parts = [part for span in spans_of(exam.fit.times or WHOLE_DAYS) if (part := times & Times((span,)))]
+            if len(parts) == 1:
+                weeks = dates.weeks_during(times.spans[0][0], times.spans[-1][1])
+                parts = [times.on_days((week,) * 7) for week in each_week(weeks)]
+            if len(parts) > 1:
+                for part in parts:
+                    yield from self._find_moves(exam, placements, part, allow_shortage)
+                return
+            if not allow_shortage:
+                return
+        yield from (Move(room, None, times) for room in old_rooms if room not in rooms)
+        for room in rooms:
+            if room not in old_rooms:
+                yield Move(None, room, times, self._catalog.rooms[room].kind == LAB or not exam.stored.classrooms)
+
+    def _choose_rooms(self, exam: AffectedAllocation, old_rooms: Sequence[int], times: Times) -> list[int]:
+        self._search_count += 1
+        if self._search_count > SEARCHES_MAX:
+            message = "too many meetings need several rooms; correct fewer rooms, sections or dates at a time"
+            raise CorrectionRefused(commands.BAD_FIELD, message)
+        catalog, steps = self._catalog, [step for step in exam.steps if step.move.times.overlaps(times)]
+        named = [step.move.to for step in steps if step.move.to is not None]
+        kept = [room for room in old_rooms if room not in named]
+        unavailable = self._excluded_rooms | catalog.mask((*exam.leaving, *named))
+        free = self._scratch.free_during(times, exam.fit.times) & ~unavailable
+        for room in (step.preferred for step in steps if step.preferred is not None):
+            is_free = not catalog.bits[room] & (~free | catalog.mask(kept))
+            if is_free and not exam.rooms_without_new_features(catalog) >> room & 1:
+                kept.append(room)
+        return named + rooms_for_headcount(
+            catalog,
+            free & catalog.rooms_open_to(exam.key[0]),
+            exam.fit._replace(seats=exam.seats_during(times)),
+            exam.headcount - seats_in(catalog, named),
+            kept,
+            (exam.stored.asked_classrooms, exam.stored.asked_labs),
+        )
+
+
+def _divide(times: Times, sets: Iterable[Times]) -> list[Times]:
+    """Divide `times` into parts that each lie wholly inside or outside each of the sets."""
+    parts = [times]
+    for other in dict.fromkeys(sets):
+        parts = [piece for part in parts for piece in (part & other, part - other) if piece]
+    return parts
+
+
+def _set_result(exam: AffectedAllocation, new: Placements) -> None:
+    """Replace the results of an exam's steps with the moves that lead to these placements."""
+    old, moves = exam.placements, list[Move]()
+    for times in _divide(Times.of(exam.fit.times), (placement.times for placement in (*old, *new))):
+        before, after = ({each.room: each.as_lab for each in side if each.times.overlaps(times)} for side in (old, new))
+        for as_lab in (False, True):
+            left = [room for room in before if room not in after and before[room] == as_lab]
+            taken = [room for room in after if room not in before and after[room] == as_lab]
+            moves += (Move(room, to, times, as_lab) for room, to in zip_longest(left, taken))
+    for step in exam.steps:
+        step.result = []
+    exam.steps[0].result = moves
