@@ -61,6 +61,8 @@ def detail_changes_in_words(
         label = translate.table("request.details").get(name, "").lower() or name
         if name not in details:
             yield translate("effects.detail_removed", name=label)
+        elif name == "headcount" and new_requirements.headcount not in (0, old_requirements.headcount):
+            yield translate("effects.headcount", count=new_requirements.headcount)
         elif details[name] != old_details.get(name):
             yield translate("effects.detail_set", name=label, text=details[name])
 

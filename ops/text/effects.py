@@ -35,7 +35,13 @@ def effects_in_words(effect: BookingEffect, translate: Translations) -> Iterator
         append_date_limits(translate("effects.leaves", room=move.room), move.when, translate) for move in lost_rooms
     )
     if effect.over_capacity:
-        yield translate("effects.too_small", rooms=abbreviate_room_ids(effect.over_capacity))
+        yield crowding_in_words(effect, translate)
+
+
+def crowding_in_words(effect: BookingEffect, translate: Translations) -> str:
+    """Name the rooms that are too small afterwards and, for a headcount, the people without a seat."""
+    key = "effects.unseated" if effect.unseated else "effects.too_small"
+    return translate(key, rooms=abbreviate_room_ids(effect.over_capacity), count=effect.unseated)
 
 
 def effect_sentences(effect: BookingEffect, translate: Translations) -> list[str]:
@@ -78,9 +84,8 @@ def meeting_changes_in_words(effect: BookingEffect, translate: Translations) -> 
 
 def move_in_words(move: RoomChange, translate: Translations) -> str:
     """Describe a move into a room: `PLB 102 instead of PLB 218, October 12 to 23`."""
-    return append_date_limits(
-        translate("effects.instead", to=move.to, room=move.room) if move.room else f"{move.to}", move.when, translate
-    )
+    key = "effects.instead" if move.room else "effects.gets"
+    return append_date_limits(translate(key, to=move.to, room=move.room), move.when, translate)
 
 
 def _meetings_in_words(change: str, meetings: Iterable[Meetings], translate: Translations) -> Iterator[str]:

@@ -81,6 +81,8 @@ def _parse_legacy_values(match: re.Match[str]) -> ReasonValues:
 def _translate_reason_code(code: str, values: ReasonValues, translate: Translations) -> str:
     """Translate a refusal's reason code. Return "" if the code is unknown or its values are unusable."""
     match code, values:
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "people": people}:
+            return translate("details.too_few_free_seats", program=program, people=people)
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
             return translate("details.no_other", program=program, room=room)
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:

@@ -40,8 +40,10 @@ def result_reason_in_words(
     sentences = [translate("reason.asked", rooms=requested_text)]
     if reason.is_over_capacity:
         return f"{sentences[0]} {translate('reason.over_capacity')}"
+    people = reason.fit.headcount if reason.fit and not (reason.asked_classrooms or reason.asked_labs) else 0
     if reason.code in (NOT_ENOUGH, FEWER):
-        sentences.append(translate("reason.not_enough", left=rooms_left_text, count=reason.missing))
+        key, count = ("not_enough_seats", people - reason.seats) if people else ("not_enough", reason.missing)
+        sentences.append(translate(f"reason.{key}", left=rooms_left_text, count=count))
         if reason.shared:
             sentences.append(translate("reason.shared", count=reason.shared))
         if reason.taken and lists_rooms:
@@ -58,6 +60,8 @@ def result_reason_in_words(
         sentences.append(translate("reason.mobile", count=reason.mobile))
     if reason.is_planned:
         sentences.append(translate("reason.planned", count=reason.classrooms + reason.labs + reason.mobile))
+    elif people and reason.code == WHOLE:
+        sentences.append(translate("reason.fewest_rooms", count=reason.classrooms, seats=reason.seats))
     elif reason.building is not None:
         count = reason.classrooms + reason.labs + reason.mobile
         sentences.append(translate(f"reason.together{fitting}", building=reason.building, count=count))
@@ -103,6 +107,8 @@ def request_in_words(
     """Describe a request as a phrase: its room counts, requirements, section and meeting times."""
     seats, needs, wishes, hours, group, weeks, *_ = requirements or ANY
     requested_text = room_counts_in_words(translate, classrooms, labs)
+    if requirements and requirements.headcount and not (classrooms or labs):
+        requested_text = translate("reason.for_people", count=requirements.headcount)
     if needed := [*([translate("reason.seats", count=seats)] if seats else ()), *needs]:
         requested_text = translate(
             "reason.needs", count=classrooms + labs, rooms=requested_text, labels=join_with_and(needed, translate)
@@ -127,6 +133,8 @@ def request_in_words(
 
 def room_counts_in_words(translate: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
     """Describe a number of classrooms and labs in words. A count of zero is omitted or, with `is_whole`, put last."""
+    if not (classrooms or labs or is_whole):
+        return translate("reason.spread")
     classrooms_text, labs_text = translate("reason.classrooms", count=classrooms), translate("reason.labs", count=labs)
     if not classrooms:
         classrooms_text, labs_text = labs_text, classrooms_text

@@ -47,6 +47,8 @@ def section_problem_in_words(section: PendingSection, translate: Translations) -
         key = "today.collision" if section.other_name else "today.collision_closed"
         problem = translate(key, room=section.room.id, name=section.other_name, term=section.other_term)
         return f"{problem}: {meetings_in_words(section.when, translate) or translate('reason.all_week')}"
+    if section.unseated:
+        return _unseated_in_words(section, translate)
     if section.room is not None:
         return _capacity_in_words(section, section.room, translate)
     if section.granted:
@@ -58,11 +60,23 @@ def section_problem_in_words(section: PendingSection, translate: Translations) -
     return f"{times}: {translate('today.unsatisfiable')}" if section.is_unsatisfiable else times
 
 
+def _unseated_in_words(section: PendingSection, translate: Translations) -> str:
+    text = translate("today.unseated", count=section.unseated, people=section.fit.seats)
+    text = ", ".join(filter(None, (text, dates_in_words(section.when, translate))))
+    rooms = section.free_rooms
+    free = translate("today.further_rooms", count=len(rooms), rooms=abbreviate_room_ids(rooms)) if rooms else ""
+    return f"{text}. {free}".strip()
+
+
 def _capacity_in_words(section: PendingSection, room: Room, translate: Translations) -> str:
     sizes = translate("today.too_small", students=section.fit.seats, seats=room.seats, room=room.id)
     if section.larger is None:
         return f"{sizes} {translate('today.no_larger')}"
     return f"{sizes} {translate('today.larger', room=section.larger.id, seats=section.larger.seats)}"
+
+
+def swap_in_words(other: str, room: Room, translate: Translations) -> str:
+    return translate("today.swap", name=other, room=room.id, seats=room.seats)
 
 
 def _times_in_words(section: PendingSection, translate: Translations) -> str:

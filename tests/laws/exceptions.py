@@ -668,20 +668,6 @@ def _(case):
     return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
 
 
-# -- Known faults of exams' rooms
-
-
-@known_fault("seats", "an exam gets several rooms only from the form", ends_history=False)
-def _(case):
-    return case.section.endswith(" exam")
-
-
-@known_fault("undo", "the command cannot restore a booking's only meeting", ends_history=False)
-def _(case):
-    numbers = {each.number for each in case.before} - {each.number for each in case.after}
-    return case.text.startswith("after restoring") and numbers
-
-
 # -- Known faults of changes by hand
 
 

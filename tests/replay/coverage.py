@@ -14,7 +14,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX
 from projections.rooms.event_encoding import VERSIONS, Stamp, attribution_of, fields_version, stamp_of
-from projections.rooms.policies.base import PLANNED
+from projections.rooms.policies.base import FEWEST_ROOMS, PLANNED
 from projections.rooms.state import outcomes
 from projections.rooms.upcast import record_of
 from tests.property.bookings import histories, lifecycles
@@ -24,9 +24,11 @@ AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
 _AMENDED_FIELDS = "cancelled", "earlier_seats", "series"
 _COMMAND_TYPES = *get_args(Command), *get_args(DirectoryChange)
 _PLANNED_EXAM = "an exam in its planned rooms"
+_SPREAD_EXAM = "a spread exam in several rooms"
 REQUIRED = {
     *(f"command {kind.__name__}" for kind in _COMMAND_TYPES),
     _PLANNED_EXAM,
+    _SPREAD_EXAM,
     *(kind for kind in histories.WEIGHTS if kind.startswith("amend")),
     *lifecycles.WEIGHTS,
     *generated_history.WEIGHTS,
@@ -95,6 +97,8 @@ class Coverage:
         self.samples[entry.type].append(record)
         if entry.type == "Reserved" and _is_planned_exam(record):
             self.occurrences[_PLANNED_EXAM] += 1
+        if entry.type == "Reserved" and record.policy == FEWEST_ROOMS and record.classrooms[1:]:
+            self.occurrences[_SPREAD_EXAM] += 1
         self.samples["stamp"].append((stamp_of(entry) or Stamp())._replace(attribution=attribution_of(entry)))
 
     def add_restored(self, copy):

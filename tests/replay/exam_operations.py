@@ -1,4 +1,4 @@
-"""Draw random commands for exams: events whose headcount is spread over several rooms, which the sender plans."""
+"""Draw random commands for exams: events whose headcount is spread over several rooms."""
 
 from __future__ import annotations
 
@@ -8,7 +8,15 @@ from tests.property.bookings.operations import NotApplicable
 from tests.replay.directory_operations import FACULTIES, OPERATORS
 from tests.replay.ruled_operations import RuledOperations
 
-WEIGHTS = {"book_exam": 5, "displace_exam": 4, "vacate_exam": 1.5, "reschedule_exam": 3, "amend_exam": 2}
+WEIGHTS = {
+    "book_exam": 5,
+    "displace_exam": 4,
+    "vacate_exam": 1.5,
+    "reschedule_exam": 3,
+    "amend_exam": 2,
+    "spread_exam": 4,
+    "resize_exam": 3,
+}
 ROOMS_MIN = 4
 
 
@@ -42,6 +50,15 @@ class ExamOperations(RuledOperations):
             return request._replace(classrooms=self._choice([ROOMS_MIN, 20]))
         first, *others = (room.id for room in rooms)
         return request._replace(planned=first, also_planned=tuple(others), planned_only=self._happens(0.5))
+
+    def spread_exam(self):
+        request = self.book_exam()._replace(planned=None, also_planned=(), planned_only=False)
+        return request._replace(classrooms=0, labs=0, partial=self._happens(0.3))
+
+    def resize_exam(self):
+        exam = self._pick(each for each in self._exams() if not each.room_count)
+        amendment = Amendment(*exam.key, seats=exam.headcount + self._random.randint(-20, 80))
+        return self._correction(exam, amendments=(amendment,), allow_unplaced=self._happens(0.5))
 
     def displace_exam(self):
         """Let the primary replace some of its rooms, which may close."""

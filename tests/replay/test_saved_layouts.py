@@ -90,6 +90,16 @@ def test_stored_snapshots_of_level_6_have_the_hash_of_an_imported_file() -> None
     assert dict(history.event_summary(newest_start).body) == FILE_IMPORT._asdict()
 
 
+def test_stored_spread_exam_has_more_rooms_than_it_was_granted() -> None:
+    [exam] = restored_history("rooms-spread").bookings_with_id("spread")
+    assert (exam.room_count, exam.headcount, exam.proposed_room_ids, len(exam.placements)) == (
+        0,
+        140,
+        ("E40", "E60"),
+        3,
+    )
+
+
 def test_stored_origin_of_level_6_records_that_rooms_were_kept() -> None:
     [booking] = restored_history("rooms-kept").bookings_with_id("kept rooms")
     assert (booking.origin.room, booking.origin.has_kept_rooms) == ("", True)

@@ -114,13 +114,13 @@ def test_any_room_can_be_moved_and_missing_seats_are_shown(browse):
     page.click(page.find("a[href$='/cambiar']"))
     page.fill("Personas", "1,200")
     assert page.submit().status == 400
-    page.fill("Personas", "470")
+    page.fill("Personas", "770")
     page.submit()
     assert page.count("#effects.warning") == 1
     page.submit()
     page.click("Ver la reserva")
-    assert "10 personas no tienen puesto." in page.text("#meeting")
-    assert "210" in browse("/hoy?ver=over_capacity").find("main li", "Moved").text()
+    assert "310 personas no tienen puesto." in page.text("#meeting")
+    assert "310 de 770 personas no tienen puesto" in browse("/hoy?ver=over_capacity").text("main")
 
 
 def test_restored_exam_gets_its_own_rooms(site, browse):
@@ -135,11 +135,14 @@ def test_restored_exam_gets_its_own_rooms(site, browse):
 
 def test_lost_room_is_replaced_from_today_unless_the_others_suffice(site, browse):
     browse(form_url("Lost", 30)).submit()
-    site.run("room", "close", "Hall", "--on", "2026-10-30", "--move", "--allow-unplaced", "--reason", "leak")
+    site.run(
+        "room", "close", "Hall", "East", "West", "--on", "2026-10-30", "--move", "--allow-unplaced", "--reason", "leak"
+    )
+    site.run("room", "reopen", "East", "West", "--no-return", "--reason", "dry")
     [exam] = (row["transaction_id"] for row in site.rows("allocations") if row["program"] == "Lost")
     site.run("change", exam, "--detail", "headcount=200")
     assert not browse("/hoy", language="en").links("Find a room")
-    site.run("change", exam, "--detail", "headcount=450")
+    site.run("room", "undo", "--reason", "mistyped")
     page = browse("/hoy", language="en")
     page.click("Find a room")
     page.submit()
@@ -179,3 +182,44 @@ def test_headcount_is_only_a_text_in_a_booking_of_one_room(site, browse):
     assert (page.submit().status, page.count("#effects.warning")) == (200, 0)
     site.run("room", "close", "Annex", "--on", "2026-11-04", "--move", "--reason", "leak")
     assert rooms_of(site, "Club") == [["West"]]
+
+
+def test_closure_previews_the_new_rooms_or_the_people_without_a_seat(site, browse):
+    browse(form_url("Flood", 16)).submit()
+
+    def preview(*rooms):
+        query = f"periodo={site.cluster.config.term}&accion=cerrar&desde=2026-10-16&hasta=2026-10-16"
+        page = browse(f"/aulas/corregir?{query}" + "".join(f"&aula={room}" for room in rooms), language="en")
+        page.fill("[name=motivo]", "leak")
+        page.submit()
+        return page
+
+    page = preview("Hall", "East", "West")
+    assert "no longer has Hall" in page.text("#placed") and "250 people are left without" in page.text("#summary")
+    preview("Hall").submit()
+    assert rooms_of(site, "Flood") == [["Annex", "East+West"]]
+
+
+def test_denied_exam_is_offered_several_rooms_and_keeps_its_lecturers(site, browse, tmp_path):
+    rows = "Course,Date,Hours,Students,accounts\nOptics,2026-11-09,9:00-12:00,450,ana@example.edu\n"
+    (path := tmp_path / "exams.csv").write_text(rows)
+    site.run("import", path, "--faculty", 1, "--yes", code=1)
+    page = browse("/hoy?ver=no_room", language="en")
+    page.click("Find a room")
+    page.click("Book 2 rooms")
+    page.submit()
+    assert "Total seats: 500" in page.text("#meeting") and "ana@example.edu" in page.text("main")
+    assert "Optics" not in browse("/hoy?ver=no_room").text("main")
+
+
+def test_today_leads_to_the_swap_that_seats_a_grown_class(site, browse):
+    for name in ("Shrunk", "Grown"):
+        options = "--when", "Nov 11 9-10", "--seats", 290 if name == "Shrunk" else 190, "--transaction-id", name
+        site.run("request", name, 1, 0, "--faculty", 1, *options)
+    site.run("change", "Grown", "--seats", 280)
+    assert "swap" not in browse("/hoy?ver=over_capacity", language="en").text("main")
+    site.run("change", "Shrunk", "--seats", 150)
+    assert any("could swap with Shrunk in Hall (300 seats)" in row["detail"] for row in site.rows("today"))
+    page = browse("/hoy?ver=over_capacity", language="en")
+    page.click("Swap")
+    assert "Shrunk" in page.text("main") and "/mover" in str(page.url)

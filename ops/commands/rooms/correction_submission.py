@@ -230,7 +230,8 @@ def _explain_refusal(refusal: Res | Result, draft: CorrectionDraft, sender: Subm
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
         if isinstance(names := reason.values.get("sections"), list | tuple):
             yield from (printable_text(f"no room      {name}") for name in names)
-        remedy = "" if command.amendments else " Add --allow-unplaced to leave those meetings without a room."
+        result = "take the seats that are free" if "people" in reason.values else "leave those meetings without a room"
+        remedy = "" if command.amendments else f" Add --allow-unplaced to {result}."
         yield f"Nothing was changed.{remedy}"
 
 

@@ -189,7 +189,8 @@ def _reply_lines(
         is_listed = has_details and (terminal_width() is not None or _is_more_than_plain_move(request))
         moves = [(change.faculty_id, change.transaction_id, change.room, change.to) for change in answer.changes]
         for _, transaction_id, room, destination in () if is_listed else dict.fromkeys(moves):
-            effect = f"has {destination} instead of {room}" if destination else f"no longer has {room}"
+            instead = f" instead of {room}" if room else ""
+            effect = f"has {destination}{instead}" if destination else f"no longer has {room}"
             yield printable_text(f"transaction  {transaction_id} {effect}")
         if answer.receipt is not None:
             yield format_receipt(answer.receipt)

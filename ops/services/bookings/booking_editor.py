@@ -288,17 +288,20 @@ class BookingEditor:
         unchanged_times = unchanged_meetings(self.booking.requirements.times, new_hours)
         return requested_times(self.booking.calendar, new_hours) - unchanged_times
 
-    def with_destination_room(self, command: CorrectPlacements, destination: str) -> CorrectPlacements:
-        """Return the same change of a booking that needs one room, with its new meetings in `destination`."""
+    def with_destination_room(self, command: CorrectPlacements, *destinations: str) -> CorrectPlacements:
+        """Return the same change, with the new meetings in exactly these rooms."""
         old, new = self.booking.requirements, self.requirements_after(command)
         added = Times.of(new.times) - unchanged_meetings(old.times, new.times)
         # A room that served all old meetings follows the booking to its new times, so the change must start from it.
         placements = reschedule_placements(self.booking.placements, old.times, new.times)
-        room = next((self.booking.catalog.ids[room] for room, times, _ in placements if times.overlaps(added)), "")
-        changes = tuple(
-            PlacementChange(*self.key, room, destination, *period) for period in meeting_periods(new.times, added)
-        )
-        return self.build_exact_amend_command(new)._replace(changes=changes if room != destination else ())
+        rooms = [self.booking.catalog.ids[room] for room, times, _ in placements if times.overlaps(added)]
+        pairs = [(room, "") for room in rooms if room not in destinations]
+        pairs += [("", room) for room in destinations if room not in rooms]
+        if pairs and len(rooms) == len(destinations) == 1:
+            pairs = [(rooms[0], destinations[0])]
+        periods = meeting_periods(new.times, added)
+        changes = tuple(PlacementChange(*self.key, *pair, *period) for pair in pairs for period in periods)
+        return self.build_exact_amend_command(new)._replace(changes=changes)
 
     def build_exact_amend_command(self, new: Requirements) -> CorrectPlacements:
         return self.base_command._replace(

@@ -23,7 +23,7 @@ from projections.rooms.queries.pending_decisions import denial_replaced_by
 from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of, smaller_rooms_for
 from projections.rooms.queries.upcoming import first_remaining_day, remaining_requirements
 
-BOOKABLE_KINDS: Final = (RemedyKind.ASK_AGAIN, RemedyKind.OTHER_TIME, RemedyKind.FEWER_ROOMS)
+BOOKABLE_KINDS: Final = (RemedyKind.ASK_AGAIN, RemedyKind.OTHER_TIME, RemedyKind.FEWER_ROOMS, RemedyKind.SEVERAL_ROOMS)
 """The remedies that can be booked. Doing without a feature is only advice: it changes what the class needs."""
 
 SMALLER_ROOM: Final = "menor"
@@ -90,7 +90,9 @@ def plan_offer(
         partial=asked.partial or remedy.kind == RemedyKind.FEWER_ROOMS,
         fit=remedy_requirements(history, denied, remedy),
     )
-    if asked.classrooms + asked.labs == 1:
+    if remedy.kind == RemedyKind.SEVERAL_ROOMS:
+        request = request._replace(classrooms=0, partial=False)
+    elif asked.classrooms + asked.labs == 1:
         request = request._replace(planned=remedy.rooms[0], planned_only=True)
     request = inherit_denied_row_origin(history, denied.number, denied.faculty_id, request)
     return CommandPlan(request._replace(over_capacity=key == SMALLER_ROOM), role)

@@ -15,13 +15,15 @@ from projections.rooms.decisions.replacement_rooms import replacement_requiremen
 from projections.rooms.decisions.requested_changes import AffectedAllocation, Step
 from projections.rooms.domain.catalog import Room, positions_in
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Move, meeting_periods, whole_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.policies.best_fit import available_rooms
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.overview import Overview
+from projections.rooms.queries.pending_decisions import OVER_CAPACITY, PendingSection
 from projections.rooms.state import outcomes
 
 
@@ -38,14 +40,21 @@ class Swap(NamedTuple):
         return f"{self.other.number}:{self.room.id}"
 
 
-def find_swaps(history: RequestHistory, actor: Actor, booking: Booking, room: str, scope: Times) -> Iterator[Swap]:
-    """Yield the swaps that `actor` may make for a booking's meetings in `room` during `scope`."""
+def find_swaps(
+    history: RequestHistory,
+    actor: Actor | None,
+    booking: Booking,
+    room: str,
+    scope: Times,
+    availability: Availability | None = None,
+) -> Iterator[Swap]:
+    """Yield the swaps that `actor`, or else anyone, may make for a booking's meetings in `room` during `scope`."""
     catalog = booking.term.catalog
     if booking.state != CONFIRMED or (source := booking.term.position_of(room)) is None:
         return
     stored_times = booking.times_in(source) & whole_meetings(booking.hours, scope)
     times = booking.dated_times(stored_times).times
-    free_during = cache(Availability.of(history, booking.term.name).free_during)
+    free_during = cache((availability or Availability.of(history, booking.term.name)).free_during)
     find_occupants = history.conflict_finder(booking.term, history.seq, booking.hours)
     requirements = requirements_for_move(booking, source, times)
     for target in positions_in(available_rooms(catalog, catalog.rooms_open_to(booking.faculty_id), requirements)):
@@ -68,8 +77,20 @@ def find_swaps(history: RequestHistory, actor: Actor, booking: Booking, room: st
             periods = meeting_periods(other.hours, colliding)
             changes = (PlacementChange(*other.key, new_room.id, room, hours, weeks) for hours, weeks in periods)
             with suppress(Forbidden):
-                actor.role_for([booking.faculty_id, other.faculty_id])
+                if actor is not None:
+                    actor.role_for([booking.faculty_id, other.faculty_id])
                 yield Swap(new_room, other, (Change(*booking.key, room, new_room.id), *changes))
+
+
+def find_swap_for_crowded(
+    history: RequestHistory, overview: Overview, section: PendingSection, actor: Actor | None = None
+) -> Swap | None:
+    """Return a swap that seats a section which is over capacity, if no larger room is free."""
+    if section.kind != OVER_CAPACITY or section.room is None or section.larger or section.unseated:
+        return None
+    scope = section.when.stored & (overview.calendar.days(overview.today) if overview.calendar else ALWAYS)
+    booking = history.booking_by_number(section.request)
+    return next(find_swaps(history, actor, booking, section.room.id, scope, overview.availability), None)
 
 
 def require_swap(swaps: Iterable[Swap], key: str) -> Swap:

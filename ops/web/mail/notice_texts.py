@@ -135,7 +135,9 @@ def _describe_change(
     unplaced_times = NEVER if effect.unplaced is None else effect.unplaced.times
     lost_rooms = [move for move in effect.moved if not move.to and not move.when.times - unplaced_times]
     rest = effect._replace(
-        moved=[move for move in effect.moved if move not in lost_rooms], unplaced=None, over_capacity=()
+        moved=[move for move in effect.moved if move not in lost_rooms],
+        unplaced=None,
+        over_capacity=effect.over_capacity if effect.unseated else (),
     )
     if omit:
         rest = rest._replace(removed=_meetings_outside(rest.removed, omit), added=_meetings_outside(rest.added, omit))

@@ -40,7 +40,8 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
         "requirements": booking.requirements,
         "headline": _request_headline(booking, room_ids, schedule, named_meeting, translate),
         "meets": meetings_in_words(schedule.when, translate),
-        "lacks_room": booking.reported_state == CONFIRMED and schedule.unplaced is not None,
+        "lacks_room": booking.reported_state == CONFIRMED
+        and (schedule.unplaced is not None or bool(booking.to_state().unseated_during(schedule.when.times))),
         "problems": problems,
         "selected": selected,
         **(_meeting_context(selected, "sesiones" in request.query_params, translate) if selected else {}),
@@ -94,7 +95,7 @@ def _request_headline(
         return translate("meeting.cancelled_headline", **values)
     lost_its_rooms = booking.reported_state == CONFIRMED and schedule.unplaced is not None and not room_ids
     asked = booking.parameters
-    if lost_its_rooms or (booking.state == DENIED and asked.classrooms + asked.labs == 1):
+    if lost_its_rooms or (booking.state == DENIED and asked.classrooms + asked.labs <= 1):
         return translate("placements.headline_no_room", **values)
     rooms = named_rooms(room_ids, translate)
     if rooms and booking.reported_state in translate.table("request.named_headlines"):

@@ -520,13 +520,7 @@ class RoomsChecker:
             term.dated.add(transaction, allocation.booking())
         classrooms, labs = labs_from, len(positions) - labs_from
         if not (reserved_event.asked_classrooms or reserved_event.asked_labs):
-            people = dict(allocation.booking().request.details).get("headcount", "")
-            seats = [catalog.seats[room] for room in rooms]
-            if (
-                not (rooms and people.isdecimal())
-                or sum(seats) - min(seats) >= int(people)
-                or (sum(seats) < int(people) and not reserved_event.partial)
-            ):
+            if not _suits_headcount(allocation, [catalog.seats[room] for room in rooms], reserved_event.partial):
                 self._report_violation(
                     "conservation", f"{format_transaction(transaction)} is granted the wrong number of seats"
                 )
@@ -686,3 +680,11 @@ def _may_cause(actor: str, record: Any) -> bool:
             return actor == events.SYSTEM_ACTOR
         case _:
             return True  # any request may open a term and adopt its catalog
+
+
+def _suits_headcount(allocation: CheckedAllocation, seats: list[int], is_partial: bool) -> bool:
+    """Return whether a spread request needs each of its rooms, and has enough unless it accepted fewer."""
+    people = dict(allocation.booking().request.details).get("headcount", "")
+    if not (seats and people.isdecimal()):
+        return False
+    return sum(seats) - min(seats) < int(people) and (is_partial or int(people) <= sum(seats))

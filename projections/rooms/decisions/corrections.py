@@ -191,8 +191,8 @@ class _CorrectionAttempt:
             for section in requested_changes.sections.values():
                 for room, times, _ in section.decided_placements():
                     self._take_room(free_rooms, room, times, section.fit.times)
-            seating = ExamSeating(self._catalog, free_rooms, search.excluded_rooms)
-            failed_steps = seating.run(requested_changes.steps, failed_steps, self._command.allow_unplaced)
+            seating = ExamSeating(self._catalog, free_rooms, requested_changes.steps, self._closure_rooms)
+            failed_steps = seating.run(failed_steps, self._command.allow_unplaced)
         if failed_steps := [
             step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
         ]:

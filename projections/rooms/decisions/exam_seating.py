@@ -26,16 +26,21 @@ class ExamSeating:
     `scratch` holds the `decided_placements` of every section of the correction.
     """
 
-    def __init__(self, catalog: Catalog, scratch: FreeRooms, excluded_rooms: int) -> None:
-        self._catalog, self._scratch, self._excluded_rooms = catalog, scratch, excluded_rooms
+    def __init__(self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], closed_rooms: int) -> None:
+        self._catalog, self._scratch, self._steps = catalog, scratch, steps
+        # A room that is vacated may be defective. If it is closed only in part, its other parts are fine.
+        vacated = (step.move.room for step in steps if step.is_open and not step.section.is_amended)
+        self._excluded_rooms = catalog.mask(
+            room for room in vacated if room is not None and not catalog.bits[room] & closed_rooms
+        )
         self._search_count = 0
 
-    def run(self, steps: Sequence[Step], failed_steps: Sequence[Step], allow_shortage: bool) -> list[Step]:
+    def run(self, failed_steps: Sequence[Step], allow_shortage: bool) -> list[Step]:
         """Seat the largest exam first. With `allow_shortage`, those that do not fit then take what is left.
 
         Return the steps that have failed, given those that `ReplacementSearch` could not fill.
         """
-        sections = dict.fromkeys(step.section for step in steps if step.section.counts_seats)
+        sections = dict.fromkeys(step.section for step in self._steps if step.section.counts_seats)
         exams = waiting = sorted(filter(self._unseated_times, sections), key=lambda exam: -exam.headcount)
         # An exam that is seated may give up rooms that an earlier one needs.
         while len(unseated := [exam for exam in waiting if not self._seat(exam)]) < len(waiting):
@@ -107,7 +112,8 @@ class ExamSeating:
         catalog, steps = self._catalog, [step for step in exam.steps if step.move.times.overlaps(times)]
         named = [step.move.to for step in steps if step.move.to is not None]
         kept = [room for room in old_rooms if room not in named]
-        unavailable = self._excluded_rooms | catalog.mask((*exam.leaving, *named))
+        given_up = [step.move.room for step in steps if step.move.room is not None and not step.is_open]
+        unavailable = self._excluded_rooms | catalog.mask((*given_up, *named))
         free = self._scratch.free_during(times, exam.fit.times) & ~unavailable
         for room in (step.preferred for step in steps if step.preferred is not None):
             is_free = not catalog.bits[room] & (~free | catalog.mask(kept))

@@ -37,7 +37,7 @@ class ReplacementSearch:
         self._date_search_count = 0
         self._unresolved_steps = [step for step in steps if step.is_open]
         vacated_rooms = (step.move.room for step in self._unresolved_steps if not step.section.is_amended)
-        self.excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
+        self._excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
 
     def run(self) -> list[Step]:
         """Set the result of each step, starting with the one that has the fewest candidates.
@@ -130,7 +130,7 @@ class ReplacementSearch:
         return self._allowed_rooms(step, self._scratch_occupancy.free_during(times, step.section.fit.times))
 
     def _allowed_rooms(self, step: Step, room_mask: int) -> int:
-        free_rooms = room_mask & ~self.excluded_rooms
+        free_rooms = room_mask & ~self._excluded_rooms
         allowed_rooms = self._catalog.rooms_open_to(step.section.key[0])
         return free_rooms & (
             allowed_rooms if step.preferred is None else allowed_rooms | self._catalog.bits[step.preferred]

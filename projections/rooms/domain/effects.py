@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.headcount import unseated_people, uses_headcount
+from projections.rooms.domain.headcount import times_without_room, unseated_people, uses_headcount
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
-from projections.rooms.domain.placements import Placements, unchanged_meetings, unplaced_times
+from projections.rooms.domain.placements import Placements, unchanged_meetings
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
@@ -44,6 +44,10 @@ class BookingState(NamedTuple):
     def meetings(self) -> Times:
         """The meetings that take place, with or without a room."""
         return self.dated_times(Times.of(self.requirements.times) - self.released).times
+
+    def unseated_during(self, times: Times) -> dict[int, Times]:
+        """Return the meetings whose rooms are too small for the headcount, by the number of people without a seat."""
+        return unseated_people(self.headcount, self.rooms_during(self.meetings & times))
 
     def rooms_during(self, times: Times) -> dict[Room, Times]:
         """Return the part of `times` at which the booking has each of its rooms."""
@@ -81,12 +85,13 @@ class RoomChange(NamedTuple):
     when: DatedTimes
 
 
-@added_fields("past")
+@added_fields("past", later=[("unseated",)])
 class BookingEffect(NamedTuple):
     """What an operation does to one booking. A meeting that gets another time is both removed and added.
 
     `unplaced` and `over_capacity` describe the booking afterwards, without the past meetings that stay as they were.
     `past` lists the meetings that it alters although they had ended (`ended_meetings.with_altered_past`).
+    `unseated` is the most people of a headcount who lack a seat in the rooms that are over capacity.
     """
 
     faculty_id: int
@@ -101,6 +106,7 @@ class BookingEffect(NamedTuple):
     unplaced: DatedTimes | None
     over_capacity: Sequence[str]
     past: tuple[Occurrence, ...] = ()
+    unseated: int = 0
 
     @property
     def key(self) -> tuple[int, str]:
@@ -137,9 +143,10 @@ def effect_between(before: BookingState, after: BookingState, today: date | None
         changed_times = union(change.when.stored for change in room_changes) | added_times
         relevant_times &= after.calendar.days(today) | changed_times
     requirements = after.requirements
-    times_without_room = unplaced_times(after.placements, requirements.times) & relevant_times
+    roomless_times = times_without_room(after.headcount, after.placements, requirements) & relevant_times
     rooms = after.rooms_during(relevant_times)
-    crowded_times = union(unseated_people(after.headcount, rooms).values())
+    unseated = unseated_people(after.headcount, rooms)
+    crowded_times = union(unseated.values())
     return BookingEffect(
         faculty_id=after.faculty_id,
         transaction_id=after.transaction_id,
@@ -150,12 +157,13 @@ def effect_between(before: BookingState, after: BookingState, today: date | None
         removed=_meetings_by_room(before, before.meetings - old_common),
         added=_meetings_by_room(after, added_times),
         moved=room_changes,
-        unplaced=after.dated_times(times_without_room) if times_without_room else None,
+        unplaced=after.dated_times(roomless_times) if roomless_times else None,
         over_capacity=[
             room.id
             for room, times in rooms.items()
             if 0 < room.seats < seats_during(requirements, times, after.calendar) or times.overlaps(crowded_times)
         ],
+        unseated=max(unseated, default=0),
     )
 
 

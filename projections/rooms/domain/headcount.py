@@ -19,14 +19,17 @@ def uses_headcount(room_count: int) -> bool:
 
 
 def unseated_people(headcount: int, rooms: Mapping[Room, Times]) -> dict[int, Times]:
-    """Return the times at which the rooms together are too small, by the number of people without a seat."""
+    """Return the times at which the rooms together are too small, by the number of people without a seat.
+
+    A room of unknown capacity is never too small.
+    """
     if not (headcount and rooms):
         return {}
     shortages = {headcount: union(rooms.values())}
     for room, room_times in rooms.items():
         earlier, shortages = shortages, {}
         for count, times in earlier.items():
-            for left, part in ((count - room.seats, times & room_times), (count, times - room_times)):
+            for left, part in ((count - (room.seats or count), times & room_times), (count, times - room_times)):
                 if part and left > 0:
                     shortages[left] = shortages.get(left, NEVER) | part
     return shortages

@@ -9,7 +9,7 @@ from projections.rooms import events
 from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.effects import BookingEffect, BookingState, effect_between, state_class_for
 from projections.rooms.domain.ended_meetings import with_altered_past
-from projections.rooms.domain.headcount import uses_headcount
+from projections.rooms.domain.headcount import times_without_room, uses_headcount
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import meetings_after
 from projections.rooms.domain.origin import Origin
@@ -284,6 +284,11 @@ class Booking:
     def headcount(self) -> int:
         """The number of people who are spread over the booking's rooms, or 0."""
         return self.requirements.headcount if uses_headcount(self.room_count) else 0
+
+    @property
+    def unplaced_times(self) -> Times:
+        """The meetings for which a correction left it without a room."""
+        return times_without_room(self.headcount, self.placements, self.requirements) if self.revision_seqs else NEVER
 
     def to_state(self) -> BookingState:
         """Return the value that previews and `effect_between` work on."""

@@ -166,11 +166,12 @@ class HistoryLookups(RoomOccupants):
         return bool(self.versions)
 
     def oversized_bookings(self, term: TermRoomHistory, at: int) -> list[Booking]:
-        """Return the bookings that need more seats than a room which was proposed to them has."""
+        """Return the bookings that need more seats than a room which was proposed to them has, if only in total."""
         rows = set[int]()
         for position, room in enumerate(term.catalog_at(at).rooms):
             for mark in term.given.get(position, ()):
-                if 0 < room.seats < (self.parameters_at(mark // 2, at).fit or ANY).seats:
+                fit = self.parameters_at(mark // 2, at).fit or ANY
+                if 0 < room.seats < (fit.seats or fit.headcount):
                     rows.add(mark // 2)
         return [self.booking(row, at) for row in rows]
 

@@ -13,7 +13,6 @@ from projections.rooms.domain.dated_times import DatedTimes, times_on
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.shared_rooms import translate_room_mask
@@ -233,8 +232,7 @@ class _TermSchedule:
         )
 
     def _unplaced_meetings_of(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:
-        times = unplaced_times(booking.placements, booking.hours)
-        for start, end in times_on(times, booking.hours, self._calendar, day):
+        for start, end in times_on(booking.unplaced_times, booking.hours, self._calendar, day):
             yield self._build_meeting(booking, day, None, start, end)
 
     def _former_meetings(self, booking: Booking, day: date) -> Iterator[ScheduledMeeting]:

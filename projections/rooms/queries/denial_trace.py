@@ -58,7 +58,10 @@ class DenialTrace:
         weeks = requirements.weeks
         if weeks and requirements.dates and not requirements.origin:
             weeks = 1 << (weeks.bit_length() - 1)
-        keys = [(section, weeks, original.parameters.classrooms > 0) for section in section_keys(booking)]
+        keys = [
+            (section, weeks, original.parameters.classrooms > 0 or not original.room_count)
+            for section in section_keys(booking)
+        ]
         numbers = set(origin.replaces if origin else ())
         for key in denials.keys() & keys:
             replaced = _replaced_denials(denials[key], original)

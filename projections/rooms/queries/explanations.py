@@ -14,6 +14,7 @@ from operator import or_
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, positions_in
+from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
@@ -42,6 +43,7 @@ from projections.rooms.policies.best_fit import (
     reserved_for_others,
     rooms_suitable_for,
 )
+from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.queries.occupancy import Occupancy
 from projections.rooms.queries.room_uses import RoomUse
 
@@ -186,7 +188,7 @@ def _occupant_sort_key(occupant: BlockingRequest) -> tuple[Hours, int]:
     return occupant.hours, occupant.request
 
 
-@added_fields("is_planned", later=[("is_over_capacity",)])
+@added_fields("is_planned", later=[("is_over_capacity",), ("seats",)])
 class ResultExplanation(NamedTuple):
     """The explanation of a result: the rooms that were requested, free and granted.
 
@@ -204,6 +206,7 @@ class ResultExplanation(NamedTuple):
       number of further such rooms
     - `is_planned`: whether the sender chose the room: a user, or the plan of an import
     - `is_over_capacity`: whether an operator chose it although it has too few seats. Free rooms are then of any size
+    - `seats`: for a spread request, the seats that it got, or the most that were free. If too few, `missing` is 1
     """
 
     code: str
@@ -225,13 +228,14 @@ class ResultExplanation(NamedTuple):
     taken_more: int = 0
     is_planned: bool = False
     is_over_capacity: bool = False
+    seats: int = 0
 
 
 def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanation:
     """Explain the result of the request with this number. Raises KeyError if there is no such request."""
     booking = chronicle.booking_by_number(number, at=number)
     parameters, term, faculty_id = booking.parameters, booking.term, booking.faculty_id
-    if parameters.policy != BY_FIT.number:
+    if parameters.policy != BY_FIT.number and booking.room_count:
         parameters = parameters._replace(fit=allocation_requirements(parameters.fit))
     requirements = parameters.fit or ANY
     hours = requirements.times
@@ -245,7 +249,12 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
     free_rooms = vacant_rooms & allowed_rooms
 
     planned_selection = booking.proposed_rooms if parameters.policy in (PLANNED, OVER_CAPACITY) else None
-    selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
+    if booking.room_count:
+        seats, (selection, missing_count) = 0, _rerun_policy(catalog, free_rooms, parameters, planned_selection)
+    else:
+        obtainable = planned_selection or choose_by_fit(catalog, free_rooms, 0, 0, True, requirements) or _NO_ROOMS
+        seats = seats_in(catalog, obtainable.classrooms)
+        selection, missing_count = booking.proposed_rooms, int(seats < booking.headcount)
 
     suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs
     if parameters.fit is not None:  # only a request with requirements can get a joined room
@@ -297,6 +306,7 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
         taken_more=omitted_count,
         is_planned=planned_selection is not None,
         is_over_capacity=parameters.policy == OVER_CAPACITY,
+        seats=seats,
     )
 
 

@@ -9,9 +9,9 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.instructors import taught_meetings
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
@@ -21,6 +21,7 @@ from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.policies.best_fit import best_fit
+from projections.rooms.policies.fewest_rooms import choose_by_fit, rooms_for_headcount
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.denial_trace import DenialTrace
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
@@ -37,7 +38,13 @@ REMOVED_PERSON: Final = "removed_person"
 KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION, REMOVED_PERSON)
 
 
-@added_fields("granted", "is_unsatisfiable", "other_term", "other_name", later=[("free_rooms",), ("removed_account",)])
+@added_fields(
+    "granted",
+    "is_unsatisfiable",
+    "other_term",
+    "other_name",
+    later=[("free_rooms",), ("removed_account",), ("unseated",)],
+)
 class PendingSection(NamedTuple):
     """A section that needs a room, a larger one, one that no other term uses, or a removed person's successor.
 
@@ -49,8 +56,9 @@ class PendingSection(NamedTuple):
     is_unsatisfiable   whether no room of the term meets its requirements
     other_term         for a collision, the other term
     other_name         for a collision, the other section; empty if the other term has closed the room
-    free_rooms         if it lacks rooms, suitable ones that are free for all its remaining meetings
+    free_rooms         if it lacks rooms or has `unseated` people, suitable ones that are free at `when`
     removed_account    the removed person who teaches at `when`, or who asked for the room
+    unseated           the most people of its headcount who lack a seat. `fit.seats` is then the headcount
     """
 
     kind: str
@@ -69,6 +77,7 @@ class PendingSection(NamedTuple):
     other_name: str = ""
     free_rooms: tuple[str, ...] = ()
     removed_account: str = ""
+    unseated: int = 0
 
 
 class PendingClosure(NamedTuple):
@@ -96,15 +105,18 @@ def pending_decisions(
     remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
     candidates = [_build_denied_section(history.booking(row)) for row in open_denials(history, term)]
-    crowded = {section.request: section for section in _sections_above_headcount(history, term, remaining_times)}
+    crowded = {
+        booking.number: _build_crowded_exam(booking, unseated, availability)
+        for booking, unseated in query.bookings_above_headcount(remaining_times)
+    }
     for shortage in query.shortages():
-        # A booking with a headcount may have given up a room that it does not need.
-        if (
-            crowded.pop(shortage.section.request, None)
-            or shortage.section.unplaced
-            or not history.booking_by_number(shortage.section.request).headcount
-        ):
-            candidates.append(_build_unplaced_section(shortage, remaining_times))
+        section = _build_unplaced_section(shortage, remaining_times)
+        if section.request not in crowded or shortage.section.unplaced:
+            candidates.append(section)
+        elif section.when.times.overlaps(remaining_times):
+            crowded[section.request] = crowded[section.request]._replace(
+                kind=section.kind, granted=section.granted, room=None
+            )
     candidates += crowded.values()
     candidates += _cross_term_collisions(history, term)
     candidates += _sections_of_removed_people(history, term, today, minute)
@@ -119,10 +131,12 @@ def pending_decisions(
     free_during = cache(availability.free_during)  # many sections have the same times
     sections = []
     for section in upcoming_sections:
-        if section.kind in (NO_ROOM, SOME_DATES) and not section.granted:
+        if section.kind in (NO_ROOM, SOME_DATES) and not (section.granted or section.unseated):
             first_day = first_remaining_day(section.when.hours, calendar, today, minute)
             free_mask = free_during(section.when.times & (calendar.days(first_day) if calendar else ALWAYS))
             section = section._replace(free_rooms=_choose_free_rooms(history, section, availability.catalog, free_mask))
+            if section.fit.headcount and (people := history.booking_by_number(section.request).headcount):
+                section = section._replace(fit=section.fit._replace(seats=people))
         sections.append(section._replace(when=_without_past_dates(section.when, remaining_times)))
     sections.sort(
         key=lambda pending_section: (
@@ -139,9 +153,12 @@ def _choose_free_rooms(
     history: RequestHistory, section: PendingSection, catalog: Catalog, free_mask: int
 ) -> tuple[str, ...]:
     """Return the rooms that a section would get among the free ones, or none."""
-    parameters = history.booking_by_number(section.request).parameters
+    booking = history.booking_by_number(section.request)
+    counts = booking.parameters.classrooms, booking.parameters.labs
+    if booking.headcount and not (section.is_denied or booking.parameters.labs):
+        counts = 0, 0  # the granted number of rooms might not seat everyone
     free_mask &= catalog.rooms_open_to(section.faculty_id)
-    selection = best_fit(catalog, free_mask, parameters.classrooms, parameters.labs, False, section.fit)
+    selection = choose_by_fit(catalog, free_mask, *counts, False, section.fit)
     return tuple(catalog.ids[position] for positions in selection or () for position in positions)
 
 
@@ -226,16 +243,20 @@ def _build_denied_section(denial: Booking) -> PendingSection:
     return section._replace(is_denied=True, is_unsatisfiable=denial.is_unsatisfiable)
 
 
-def _sections_above_headcount(history: RequestHistory, term: str, remaining_times: Times) -> Iterator[PendingSection]:
-    """Yield the bookings whose rooms together are too small. The people without a seat count for the smallest room."""
-    for booking in history.revised_bookings(term):
-        if booking.state == CONFIRMED and (headcount := booking.headcount):
-            state = booking.to_state()
-            if unseated := unseated_people(headcount, state.rooms_during(state.meetings & remaining_times)):
-                times = unseated[count := max(unseated)]
-                room = min(state.rooms_during(times), key=lambda room: room.seats)
-                section = _pending_booking(OVER_CAPACITY, booking, booking.dated_times(times))
-                yield section._replace(room=room, fit=section.fit._replace(seats=room.seats + count))
+def _build_crowded_exam(booking: Booking, unseated: dict[int, Times], availability: Availability) -> PendingSection:
+    """Describe the meetings at which the most people lack a seat, with the free rooms that would seat more."""
+    catalog, times, fit = availability.catalog, unseated[max(unseated)], booking.requirements
+    kept = rooms = [placement.room for placement in booking.placements if placement.times.overlaps(times)]
+    if booking.history.directory.format_level >= SIXTH_LEVEL:
+        free_mask = (availability.free_during(times) | catalog.mask(kept)) & catalog.rooms_open_to(booking.faculty_id)
+        counts = booking.parameters.classrooms, booking.parameters.labs
+        rooms = rooms_for_headcount(catalog, free_mask, fit, booking.headcount, kept, counts)
+    return _pending_booking(OVER_CAPACITY, booking, booking.dated_times(times))._replace(
+        fit=fit._replace(seats=booking.headcount),
+        room=min((catalog.rooms[room] for room in kept), key=lambda room: room.seats),
+        free_rooms=tuple(catalog.ids[room] for room in rooms if room not in kept),
+        unseated=max(unseated),
+    )
 
 
 def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:

@@ -15,7 +15,6 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
 from projections.rooms.domain.placements import (
     remaining_after_release,
     times_by_overlap_count,
-    unplaced_times,
     whole_meetings,
 )
 from projections.rooms.domain.requested_dates import seats_during
@@ -169,14 +168,20 @@ class PlacementQuery:
         return [section for section in self._corrected_sections if section.unplaced is not None]
 
     def shortages(self) -> Iterator[RoomShortage]:
-        """Yield the sections that lack any of the rooms that they were granted, even if they do on every date."""
+        """Yield the sections that lack any of the rooms that they were granted, even if they do on every date.
+
+        A booking with a headcount lacks none while everyone has a seat, and a spread one needs only one room.
+        """
         for section in self._corrected_sections:
-            grant = sum(map(len, self._history.booking_by_number(section.request).proposed_rooms))
+            booking = self._history.booking_by_number(section.request, self._seq)
+            grant = sum(map(len, booking.proposed_rooms)) if booking.room_count else 1
             levels, hours = (
                 times_by_overlap_count(placement.when.stored for placement in section.placements),
                 section.fit.times,
             )
             complete_times = levels[grant - 1] if len(levels) >= grant else NEVER
+            if booking.headcount and levels:
+                complete_times |= levels[0] - union(booking.to_state().unseated_during(ALWAYS).values())
             # `section.meeting_times` has no calendar if the section has neither a room nor a meeting.
             dated_times = DatedTimes(Times.of(hours) - complete_times, hours, self.calendar)
             if dated_times.times:
@@ -184,10 +189,21 @@ class PlacementQuery:
 
     def over_capacity_sections(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
+        return [section for section in self._possibly_crowded_sections if section.over_capacity]
+
+    def bookings_above_headcount(self, times: Times) -> Iterator[tuple[Booking, dict[int, Times]]]:
+        """Yield the bookings whose rooms together are too small at some of `times`, with `unseated_during`."""
+        for section in self._possibly_crowded_sections:
+            if section.fit.headcount:
+                booking = self._history.booking_by_number(section.request, self._seq)
+                if unseated := booking.to_state().unseated_during(times):
+                    yield booking, unseated
+
+    @cached_property
+    def _possibly_crowded_sections(self) -> list[PlacedSection]:
         bookings = self._history.oversized_bookings(self._term, self._seq)
         unrevised = self._confirmed_sections(booking for booking in bookings if not booking.revision_seqs)
-        candidates = [*self._corrected_sections, *unrevised]
-        return sorted((section for section in candidates if section.over_capacity), key=lambda section: section.request)
+        return sorted((*self._corrected_sections, *unrevised), key=lambda section: section.request)
 
     def closures(self, today: date | None = None) -> list[RoomClosure]:
         """Return the closures that take effect within the term, in catalog order.
@@ -297,7 +313,7 @@ class PlacementQuery:
 def _build_section(booking: Booking, known_seq: int) -> PlacedSection:
     requirements, placements, revisions = booking.requirements, booking.placements, booking.revision_seqs
     hours, calendar, rooms = booking.hours, booking.calendar, booking.term.catalog_at(booking.seq).rooms
-    unplaced = unplaced_times(placements, hours) if revisions else NEVER
+    unplaced = booking.unplaced_times
     if booking.ended_seq:
         placements, unplaced = booking.past_placements, unplaced - booking.to_state().released
     if booking.term.closed_seq and (dropped_times := booking.at(known_seq).dropped_times):

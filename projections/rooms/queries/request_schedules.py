@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
-from projections.rooms.domain.placements import unplaced_times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import CLOSED, RequestHistory
@@ -99,7 +98,7 @@ def schedule_of_booking(booking: Booking, today: date | None = None) -> Schedule
     requirements, hours, placements = booking.requirements, booking.hours, booking.placements
     ids, dated_times = booking.term.catalog.ids, booking.dated_times(Times.of(hours))
     room_placements = [RoomPlacement(ids[room], booking.dated_times(times)) for room, times, _ in placements]
-    unplaced_dates = booking.dated_times(unplaced_times(placements, hours) if booking.revision_seqs else NEVER)
+    unplaced_dates = booking.dated_times(booking.unplaced_times)
     if today is None or (upcoming := upcoming_times(dated_times, requirements, today)) is None:
         return Schedule(dated_times, room_placements, unplaced_dates if unplaced_dates.times else None)
     return Schedule(

@@ -8,7 +8,9 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, Room, positions_in
+from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.meeting_times import Hours, without_weeks
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, resolve_dates
@@ -17,6 +19,7 @@ from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import CONFIRMED, HELD, OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
+from projections.rooms.policies.fewest_rooms import choose_by_fit
 from projections.rooms.policies.other_times import TeachingHours
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.queries.clashes import classes_of
@@ -51,6 +54,7 @@ class RemedyKind(StrEnum):
     FEWER_SEATS = "fewer_seats"  # never suggested, because the enrollment is a fact
     WITHOUT_FEATURE = "without_feature"
     FEWER_ROOMS = "fewer_rooms"
+    SEVERAL_ROOMS = "several_rooms"
 
 
 class Remedy(NamedTuple):
@@ -70,6 +74,8 @@ class Remedy(NamedTuple):
 
     def applied_to(self, requirements: Requirements) -> Requirements:
         """Return the requirements with this remedy's change."""
+        if self.kind == RemedyKind.SEVERAL_ROOMS:
+            return with_headcount(requirements, requirements.seats)
         return requirements._replace(
             hours=without_weeks(self.hours) or requirements.hours,
             seats=self.seats or requirements.seats,
@@ -202,6 +208,7 @@ class _Remedies:
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
             return
         if self._parameters.classrooms + self._parameters.labs == 1:
+            yield from self._several_rooms()
             yield from self._find_move_remedies()
         if requirements.hours and not requirements.dates:
             yield from self._other_times()
@@ -229,6 +236,18 @@ class _Remedies:
                 rooms.append(room)
         return sorted(rooms, key=lambda room: -room.seats)
 
+    def _several_rooms(self) -> Iterator[Remedy]:
+        """Yield the classrooms over which an exam or another event could be spread."""
+        booking, fit = self._booking, with_headcount(self._requirements, self._requirements.seats)
+        is_event = (
+            is_single_date(booking.requirements) or len(booking.dated_times(Times.of(booking.hours)).occurrences()) == 1
+        )
+        may_spread = self._history.directory.format_level >= SIXTH_LEVEL and not (
+            self._parameters.labs or booking.owner
+        )
+        if is_event and may_spread and (rooms := choose_by_fit(self._catalog, self._free_room_mask, 0, 0, False, fit)):
+            yield Remedy(RemedyKind.SEVERAL_ROOMS, self._room_names(rooms))
+
     def _other_times(self) -> Iterator[Remedy]:
         pattern = self._requirements._replace(schedule=(), skips_breaks=False)
         if not self._choose_rooms(pattern, self._catalog.every & self._catalog.rooms_open_to(self._faculty_id)):
@@ -254,7 +273,7 @@ class _Remedies:
 
     def _choose_rooms(self, requirements: Requirements, free_mask: int, *, partial: bool = False) -> Sequence[str]:
         return self._room_names(
-            best_fit(
+            choose_by_fit(
                 self._catalog, free_mask, self._parameters.classrooms, self._parameters.labs, partial, requirements
             )
         )

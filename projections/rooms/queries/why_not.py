@@ -144,6 +144,8 @@ class _Decision:
         catalog, room, requirements = self._catalog, self._room, self._booking.requirements
         if len(self._given) > 1 and catalog.mask(self._given) & self._space:
             return RoomReason("overlaps")
+        if not self._booking.room_count:
+            return RoomReason("fewest_rooms")
         rivals = [position for position in self._given if catalog.rooms[position].kind == room.kind]
         if not rivals:
             return RoomReason("plan" if room.kind == LAB else "labs_first")

@@ -48,7 +48,9 @@ def amend_request(
     attempt = sender.attempt(options["reason"], options["transaction_id"], options["read_seq"])
     print_notes(outside_account_notes(cluster.load_configuration(), change.fields.accounts or ()))
     history = local_log(cluster).current()
-    booking = _find_confirmed_booking(history, typed_id, options["faculty_id"], options["term"])
+    booking = _find_confirmed_booking(
+        history, typed_id, options["faculty_id"], options["term"], restores=change.restore
+    )
     plan = plan_change(history, sender.actor, booking.key, change, attempt)
     retry_command = pasteable_command(
         "change",
@@ -66,11 +68,11 @@ def amend_request(
 
 
 def _find_confirmed_booking(
-    history: RequestHistory, typed_id: str, faculty_id: int | None, term: str | None
+    history: RequestHistory, typed_id: str, faculty_id: int | None, term: str | None, *, restores: bool
 ) -> Booking:
     transaction_id = expand_abbreviated_id(typed_id, history.transaction_ids(faculty_id))
     bookings = [each for each in history.bookings_with_id(transaction_id, faculty_id) if term in (None, each.term.name)]
-    confirmed = [booking for booking in bookings if booking.reported_state == CONFIRMED]
+    confirmed = [each for each in bookings if each.reported_state == CONFIRMED or (restores and each.is_restorable)]
     name = printable_text(transaction_id)
     if len(confirmed) > 1:
         raise OperationError(f"several requests have the transaction id {name}; add --faculty", REFUSED)

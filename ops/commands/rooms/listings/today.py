@@ -26,7 +26,7 @@ from ops.text.amendments import summarize_meetings
 from ops.text.dates import date_in_words
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
-from ops.text.today import closure_in_words, section_problem_in_words, term_position_in_words
+from ops.text.today import closure_in_words, section_problem_in_words, swap_in_words, term_position_in_words
 from ops.text.translations import Translations, get_translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hour_texts
@@ -98,7 +98,7 @@ def today(
         for overview in overviews:
             _print_heading(overview, output, translate)
             term_field = {"term": overview.term} if overviews[1:] or request_rows else {}
-            rows += [{**row, **term_field} for row in _pending_decision_rows(overview, faculty_id, translate)]
+            rows += [{**row, **term_field} for row in _pending_decision_rows(history, overview, faculty_id, translate)]
         further_columns = REQUEST_COLUMNS if request_rows else ("term",) if overviews[1:] else ()
         rows = [{**dict.fromkeys((*COLUMNS, *further_columns)), **row} for row in (*rows, *request_rows)]
         print_rows(rows, (*COLUMNS, *further_columns), output)
@@ -107,7 +107,7 @@ def today(
             if index:
                 click.echo()
             _print_heading(overview, output, translate)
-            rows = list(_pending_decision_rows(overview, faculty_id, translate))
+            rows = list(_pending_decision_rows(history, overview, faculty_id, translate))
             if overview is overviews[-1]:
                 rows += request_rows
             _print_pending_decisions(rows, None if show_all else SHOWN, translate)
@@ -148,11 +148,17 @@ def _read_overviews(
 
 
 def _pending_decision_rows(
-    overview: Overview, faculty_id: int | None, translate: Translations
+    history: RequestHistory, overview: Overview, faculty_id: int | None, translate: Translations
 ) -> Iterator[Mapping[str, Any]]:
     empty = dict.fromkeys(COLUMNS)
     for section in overview.pending.sections:
         if faculty_id in (None, section.faculty_id):
+            detail = section_problem_in_words(section, translate)
+            if section.room is not None:
+                from ops.services.bookings.swaps import find_swap_for_crowded  # slow to import
+
+                if swap := find_swap_for_crowded(history, overview, section):
+                    detail += f" {swap_in_words(swap.other.name, swap.room, translate)}"
             yield (
                 empty
                 | _date_range_fields(section.when, overview.today)
@@ -166,7 +172,7 @@ def _pending_decision_rows(
                     "larger_room": section.larger and section.larger.id,
                     "faculty_id": section.faculty_id,
                     "transaction": section.transaction_id,
-                    "detail": section_problem_in_words(section, translate),
+                    "detail": detail,
                 }
             )
     for closure in overview.pending.closures:

@@ -6,11 +6,15 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
-from ops.text.today import closure_in_words, section_problem_in_words
+from ops.services.bookings.swaps import find_swap_for_crowded
+from ops.text.today import closure_in_words, section_problem_in_words, swap_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import REOPEN, operator_principal
 from ops.web.actions.permissions import is_operator_or_auditor, principal_for_faculty
 from ops.web.authentication import SignedInUser
+from ops.web.views.links import MEETING_PATH, meeting_url
+from ops.web.views.selected_meeting import LATER, SCOPE_FIELD, has_ended
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, KINDS, PendingClosure, PendingSection
 
@@ -56,6 +60,7 @@ def user_faculty_ids(person: SignedInUser | None) -> set[int]:
 
 
 def pending_decision_groups(
+    history: RequestHistory,
     overview: Overview,
     person: SignedInUser | None,
     faculty_ids: set[int],
@@ -80,27 +85,45 @@ def pending_decision_groups(
             rows = [_closure_row(overview.term, closure, person, translate) for closure in closures[visible]]
             yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
         else:
-            rows = [_section_row(section, person, translate) for section in sections[visible]]
+            rows = [_section_row(history, overview, section, person, translate) for section in sections[visible]]
             yield DecisionGroup(kind, total, total, rows, sum(bool(section.free_rooms) for section in sections))
 
 
-def _section_row(section: PendingSection, person: SignedInUser | None, translate: Translations) -> DecisionRow:
+def _section_row(
+    history: RequestHistory,
+    overview: Overview,
+    section: PendingSection,
+    person: SignedInUser | None,
+    translate: Translations,
+) -> DecisionRow:
     action, url = "show", f"/solicitudes/{section.request}"
-    dismiss_url = None
+    dismiss_url, swap = None, find_swap_for_crowded(history, overview, section)
     # For a removed person's booking, the choice between a successor and cancelling is on its page.
-    if principal_for_faculty(person, section.faculty_id) is not None and not section.removed_account:
+    if person and principal_for_faculty(person, section.faculty_id) is not None and not section.removed_account:
         dismiss_url = f"{url}/descartar?volver=hoy" if section.is_denied else None
         if section.larger is not None:
             action, url = "move", f"{url}/cambiar?inscritos={section.fit.seats}"
-        elif section.room is not None:
+        elif swap and (own_swap := find_swap_for_crowded(history, overview, section, person.actor)):
+            swap, action, url = own_swap, "swap", _swap_url(section) or url
+        elif section.room is not None and not section.free_rooms:
             action, url = "change", f"{url}/cambiar"
         else:  # the page of a denied request explains what would have got it a room
             action, url = "find", url if section.is_denied else f"{url}/aula"
     name = f"{section.name} ({section.fit.seats})" if section.fit.seats and section.room is None else section.name
     title = "" if section.fit.title == section.name else section.fit.title
-    return DecisionRow(
-        name, section_problem_in_words(section, translate), action, url, dismiss_url=dismiss_url, title=title
-    )
+    detail = section_problem_in_words(section, translate)
+    if swap is not None:
+        detail += f" {swap_in_words(swap.other.name, swap.room, translate)}"
+    return DecisionRow(name, detail, action, url, dismiss_url=dismiss_url, title=title)
+
+
+def _swap_url(section: PendingSection) -> str:
+    """Return the URL of the page that lists the swaps for the remaining crowded meetings, if they have dates."""
+    meetings = [meeting for meeting in section.when.occurrences() if not has_ended(meeting)]
+    if not meetings or section.room is None:
+        return ""
+    url = meeting_url(section.request, meetings[0].day, meetings[0].start, section.room.id)
+    return url.replace(MEETING_PATH, f"{MEETING_PATH}/mover", 1) + (f"&{SCOPE_FIELD}={LATER}" if meetings[1:] else "")
 
 
 def _closure_row(

@@ -87,7 +87,9 @@ def build_routes(
             in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
             groups=list(
-                pending_decision_groups(overview, person, faculty_ids, params.get("ver", ""), number, translate)
+                pending_decision_groups(
+                    history, overview, person, faculty_ids, params.get("ver", ""), number, translate
+                )
             ),
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
             page_number=number,

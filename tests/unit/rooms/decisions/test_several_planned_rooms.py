@@ -3,6 +3,8 @@
 import pytest
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import FormatLevelRaised
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
@@ -19,10 +21,12 @@ ROOMS = [
 EXAM = Requirements(needs=("desks",), hours=parse_meeting_times(["MO 08:00-10:00"]), details=(("headcount", "300"),))
 
 
-@pytest.fixture
-def driver():
+@pytest.fixture(params=[None, 6], ids=["not activated", "level 6"])
+def driver(request):
     driver = Driver(RoomsMachine(Catalog.in_given_order(ROOMS)))
     driver.begin_epoch()
+    if request.param:
+        driver.do(ChangeDirectory("level", FormatLevelRaised(request.param), "operator:ana"))
     return driver
 
 

@@ -204,8 +204,9 @@ def build_routes(
         except InvalidCorrection as error:
             return render_form({_ERROR_FIELDS.get(error.code, "desde"): _error_sentence(error, translate)})
         added_times, destination = editor.added_times(command), ""
-        # The servers choose the rooms of a booking that needs several at once, or that no single room can take.
-        if len(times_by_overlap_count(placement.times for placement in editor.booking.placements)) <= 1:
+        # The servers choose the rooms of a booking that may need several at once, or that no single room can take.
+        room_count = len(times_by_overlap_count(placement.times for placement in editor.booking.placements))
+        if room_count <= 1 and not selected.booking.headcount:
             choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, added_times)
             free_ids = {room.id for room in (*choices.suitable, *choices.unsuitable)}
             if free_ids and selected.room_id not in free_ids:

@@ -37,7 +37,7 @@ from ops.text.corrections import (
     section_state_in_words,
 )
 from ops.text.dates import date_in_words, dates_in_words
-from ops.text.effects import effect_sentences, meeting_days_in_words, schedule_changes_in_words
+from ops.text.effects import crowding_in_words, effect_sentences, meeting_days_in_words, schedule_changes_in_words
 from ops.text.events import event_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import append_date_limits
@@ -70,6 +70,7 @@ from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
 from projections.rooms.queries.effects import effects_of_event
@@ -90,6 +91,7 @@ class AffectedSectionRow(NamedTuple):
     field: str
     alternatives: Sequence[Room]
     changes: Sequence[str]
+    lost_rooms: str | None
 
 
 def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[PageRoute]:
@@ -235,7 +237,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, booking.full_name, f"/solicitudes/{number}")
         shortages = PlacementQuery(follower.history, booking.term.name).shortages()
-        if all(shortage.section.request != number for shortage in shortages):
+        if not booking.to_state().unseated_during(ALWAYS) and all(each.section.request != number for each in shortages):
             return _render_refusal_page(request, origin, translate("preview.lacks_none", section=booking.name))
         base = CorrectPlacements(str(uuid4()), booking.term.name, str(actor), translate("preview.reasons.find_room"))
         base = CorrectionScope.from_now().apply_to_command(base, booking.calendar)
@@ -337,16 +339,19 @@ def _summary_sentences(
     kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
     tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.unplaced_dates) for row in rows)
     moving = sum(bool(row.new_rooms) and not row.unplaced_dates for row in rows)
+    unseated = sum(section.unseated for section in pending_correction.sections)
     if is_done:
         yield translate.translate_html("preview.applied")
     if pending_correction.ignored_today:
         yield translate.translate_html("preview.ignored_today")
     if kind == REOPEN and rows and not is_done:
         yield translate.translate_html("preview.may_return", count=len(rows))
-    elif moving or not unplaced_count:
+    elif moving or not (unplaced_count or unseated):
         yield translate.translate_html(f"preview.{tense}.moving", count=moving)
     if unplaced_count:
         yield translate.translate_html(f"preview.{tense}.unplaced", count=unplaced_count)
+    if unseated:
+        yield translate.translate_html("preview.unseated", count=unseated)
     if not (is_done or pending_correction.is_sent):
         yield translate.translate_html("preview.not_yet")
 
@@ -368,12 +373,13 @@ def _affected_section_rows(
     kind = pending_correction.origin.kind
     for index, section in enumerate(pending_correction.sections):
         key, old_section = section.key, pending_correction.before[section.key]
-        old_rooms = dict.fromkeys(move.room or translate("effects.no_room") for move in section.room_changes)
+        nowhere = translate("effects.no_room") if old_section.unplaced else ""
+        old_rooms = dict.fromkeys(filter(None, (move.room or nowhere for move in section.room_changes)))
         old_text = ", ".join(old_rooms) or section_rooms_in_words(old_section, translate)
         unplaced_dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
         if section.unplaced is not None and not unplaced_dates:
             unplaced_dates = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
-        small_rooms = abbreviate_room_ids(section.over_capacity)
+        lost_rooms = abbreviate_room_ids([move.room for move in section.moved if move.room and not move.to])
         yield AffectedSectionRow(
             old_section.request,
             section.name,
@@ -381,10 +387,11 @@ def _affected_section_rows(
             old_text if section.requirements == old_section.fit else section_state_in_words(old_section, translate),
             _new_rooms(section, translate),
             unplaced_dates,
-            translate("effects.too_small", rooms=small_rooms) if small_rooms else "",
+            crowding_in_words(section, translate) if section.over_capacity else "",
             _room_field_name(index),
             ()
             if kind in (REOPEN, UNDO) or pending_correction.result_seq is not None
             else pending_correction.alternatives.get(key, ()),
             list(schedule_changes_in_words(section, translate)),
+            lost_rooms,
         )
