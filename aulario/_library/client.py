@@ -99,6 +99,7 @@ class Client(Log):
         first: date | None = None,
         last: date | None = None,
         partial: bool = False,
+        spread: bool = False,
     ) -> Result:
         """Book rooms, by default one classroom, and return ACCEPTED or DENIED. Repeating an `id` repeats its result."""
         return self._request("book", locals())
@@ -123,6 +124,7 @@ class Client(Log):
         first: date | None = None,
         last: date | None = None,
         partial: bool = False,
+        spread: bool = False,
     ) -> Result:
         """Like `book`, but the rooms are HELD for a few minutes, until `confirm` or `reject`."""
         return self._request("hold", locals())
@@ -185,10 +187,12 @@ class Client(Log):
         sheets: Sequence[str] = (),
         keep_rooms: bool = False,
         cross_listed: bool = False,
+        spread: bool = False,
     ) -> ImportResult:
         """Import a term's whole list, as rows or the path of a file. With `plan`, only preview the results."""
         arguments = dict(locals())
-        for name, default in (("faculty", None), ("sheets", ()), ("keep_rooms", False), ("cross_listed", False)):
+        defaults = {"faculty": None, "sheets": (), "keep_rooms": False, "cross_listed": False, "spread": False}
+        for name, default in defaults.items():
             if arguments[name] == default:  # older clusters refuse these arguments
                 del arguments[name]
         if isinstance(rows, str | os.PathLike):
@@ -204,6 +208,8 @@ class Client(Log):
         return cast(ImportResult, self._call_with_ids("import_sections", arguments, {}))
 
     def _request(self, function: str, arguments: dict[str, Any]) -> Result:
+        if arguments["spread"] is False:  # older clusters refuse this argument
+            arguments = {**arguments, "spread": None}
         # Ids are drawn in this process, so that they are known even if the worker dies.
         if arguments["id"] is None:
             arguments = {**arguments, "id": str(uuid4())}

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from ops.text.dates import date_in_words, requested_times_in_words
 from ops.text.meeting_times import hours_with_full_day_names, join_with_and
 from ops.text.translations import Translations
+from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -89,7 +90,7 @@ def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iter
 
 def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translations) -> Iterator[str]:
     """Say whether another plan could give a room to more sections."""
-    if preview.first or any(row.is_known and not row.has_room for row in preview.rows):
+    if preview.first or any((row.is_known or row.wish.is_spread) and not row.has_room for row in preview.rows):
         yield translate("plan.partial", count=len(preview.sections))
     if not plan.is_optimal:
         # The bound holds only under the same rules as the plan.
@@ -108,6 +109,12 @@ def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translatio
 def sections_gained_by_ignoring_order(preview: ListPreview) -> int:
     """Return how many more sections would get a room if row order were ignored."""
     return preview.plan.assigned_ignoring_order - preview.plan.assigned_count if preview.plan else 0
+
+
+def could_spreading_help(preview: ListPreview) -> bool:
+    """Return whether a row for one date has no room, and would be spread with that option."""
+    denied = (row for row in preview.rows if row.result.status != ACCEPTED and not row.is_refused)
+    return not preview.options.spread and any(row.wish.can_be_spread and not row.request.is_spread for row in denied)
 
 
 def could_moves_help(preview: ListPreview) -> bool:

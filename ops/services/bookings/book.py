@@ -34,7 +34,8 @@ class NewBooking:
     """A request for rooms. Repeating its `id` repeats its result. Raises InvalidInput.
 
     `term` is None for the current term. `rooms` asks for exactly those rooms, whatever their kind; if there are
-    several, `fields.seats` is their total. `is_event` means that `program` only repeats the detail `title`.
+    several, `fields.seats` is their total. `spread` asks for as many classrooms as that total needs; both room counts
+    must then be 0. `is_event` means that `program` only repeats the detail `title`.
     """
 
     id: str
@@ -44,6 +45,7 @@ class NewBooking:
     classrooms: int = 1
     labs: int = 0
     partial: bool = False
+    spread: bool = False
     rooms: Sequence[Room] = ()
     is_event: bool = False
     fields: BookingFields = field(default_factory=BookingFields)
@@ -52,7 +54,12 @@ class NewBooking:
     def __post_init__(self) -> None:
         for name in ("id", "program", "term"):
             require_name(name, getattr(self, name))
-        if not self.classrooms and not self.labs:
+        if self.spread:
+            if self.classrooms or self.labs or self.rooms:
+                raise InvalidInput("spread", "invalid_input.spread_with_rooms")
+            if not self.fields.seats:
+                raise InvalidInput("spread", "invalid_input.spread_without_seats")
+        elif not self.classrooms and not self.labs:
             raise InvalidInput("classrooms", "invalid_input.no_rooms")
         if self.fields.weeks and not self.fields.hours and self.fields.when is None:
             raise InvalidInput("weeks", "invalid_input.needs_times")
@@ -85,7 +92,7 @@ def build_request(
         return request, ()
     read_calendar = cache(lambda: _find_calendar(read_history(), config, booking.term or config.current_term))
     requirements, notes = _build_requirements(booking.fields, booking.days, read_calendar)
-    if request.also_planned and requirements.seats:
+    if booking.spread or (request.also_planned and requirements.seats):
         requirements = with_headcount(requirements, requirements.seats)
     return request._replace(fit=requirements), (*notes, *outside_account_notes(config, requirements.accounts))
 

@@ -23,7 +23,7 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 
 _NAMES: Final = ("change_id", "id", "list_name", "program", "reason", "room", "term")
-_LATER_ARGUMENTS: Final = ("accounts", "during")
+_LATER_ARGUMENTS: Final = ("accounts", "during", "spread")
 """The arguments that came after release 0.4.0. A call that does not use them must keep its id across an upgrade."""
 
 _Call = TypeVar("_Call", bound=msgspec.Struct)
@@ -73,6 +73,7 @@ class WriteCall(msgspec.Struct, kw_only=True):
     classrooms: _Count | None = None
     labs: _Count = 0
     partial: bool = False
+    spread: bool | None = None
     seats: _Seats | None = None
     needs: _Labels | None = None
     prefers: _Labels = ()
@@ -108,9 +109,10 @@ class WriteCall(msgspec.Struct, kw_only=True):
             faculty=self.faculty,
             program=self.program,
             term=self.term,
-            classrooms=int(not self.labs) if self.classrooms is None else self.classrooms,
+            classrooms=int(not (self.labs or self.spread)) if self.classrooms is None else self.classrooms,
             labs=self.labs,
             partial=self.partial,
+            spread=bool(self.spread),
             fields=self.to_fields(),
             days=self.to_days(),
         )

@@ -29,6 +29,7 @@ class ImportCall(msgspec.Struct):
     sheets: tuple[str, ...] = ()
     keep_rooms: bool = False
     cross_listed: bool = False
+    spread: bool = False
 
     def to_sections(self) -> SectionsToImport:
         fields = {name: getattr(self, name) for name in self.__struct_fields__ if name in SectionsToImport._fields}

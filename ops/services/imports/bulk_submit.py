@@ -454,7 +454,7 @@ class BulkSubmission:
             request_list(self._sender, requests, self._record_result, stops_on_signals)
 
     def _build_program_request(self, request: ImportedRequest) -> ProgramRequest:
-        request = self._original_requests.get(request.transaction_id, request)
+        request = self._original_requests.get(request.transaction_id, request).as_sent()
         return ProgramRequest(
             request.program,
             request.classrooms,

@@ -22,11 +22,13 @@ def import_digest(requests: Iterable[ImportedRequest], options: ImportOptions) -
     """Return a digest of a list's rows and options. It ignores the day, because a retry may come after midnight."""
     # Sets are sorted, because their order differs from process to process.
     choices = options._asdict() | {"since": options.since == WHOLE_TERM, "overruled": sorted(options.overruled)}
+    if not options.spread:  # release 0.7.0 lacks the option
+        del choices["spread"]
     digest = sha256(ascii(choices).encode())
     for request in requests:
         # Release 0.7.0 lacks CALENDAR_DATES, and may have made the first attempt.
         row = request._asdict() | {"stated": sorted({*(request.stated or ())} - {CALENDAR_DATES})}
-        del row["former_keys"]  # they depend on the log, which the first attempt has changed
+        del row["former_keys"], row["is_spread"]  # they depend on the log, which the first attempt has changed
         digest.update(ascii(row).encode())
     return digest.hexdigest()[:32]
 

@@ -139,7 +139,7 @@ def _request_for(booking: Booking, line: int) -> ImportedRequest:
     """Return the request that stands for a booking in the results. It is never sent."""
     fit = booking.requirements._replace(origin=(), accounts=(), assignments=())
     counts = booking.parameters.classrooms, booking.parameters.labs
-    return ImportedRequest(line, booking.transaction_id, booking.faculty_id, booking.program, *counts, fit)
+    return ImportedRequest(line, booking.transaction_id, booking.faculty_id, booking.program, *counts, fit).as_listed()
 
 
 def _skipped_row(row: ExportRow, reason: Diagnostic, bookings: Sequence[Booking]) -> SkippedRow:

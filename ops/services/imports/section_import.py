@@ -52,6 +52,7 @@ class SectionsToImport(NamedTuple):
     keep_rooms: bool = False
     cross_listed: bool = False
     charset: str = ""
+    spread: bool = False
 
 
 def check_sections(
@@ -100,6 +101,7 @@ def import_sections(
         replaces=None if is_file and not sections.keeps_existing else not sections.keeps_existing,
         list_name=sections.list_name,
         releases_missing=sections.releases_missing,
+        spread=sections.spread,
     )
 
     def check_permission(preview: ListPreview) -> None:

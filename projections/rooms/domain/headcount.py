@@ -41,6 +41,12 @@ def with_headcount(requirements: Requirements, people: int) -> Requirements:
     return requirements._replace(seats=0, earlier_seats=(), details=tuple(sorted(details.items())))
 
 
+def headcount_as_seats(requirements: Requirements) -> Requirements:
+    """Reverse `with_headcount`, to get the requirements as a form or a list states them."""
+    details = tuple(pair for pair in requirements.details if pair[0] != "headcount")
+    return requirements._replace(seats=requirements.headcount, details=details)
+
+
 def seats_in(catalog: Catalog, positions: Iterable[int]) -> int:
     return sum(catalog.rooms[position].seats for position in positions)
 

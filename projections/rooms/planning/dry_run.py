@@ -105,6 +105,7 @@ class DryRun:
     def decide_request(
         self, request: ImportedRequest, planned_room_id: str | None, term: str, over_capacity: bool = False
     ) -> Decision:
+        request = request.as_sent()
         reserve = Reserve(
             transaction_id=request.transaction_id,
             faculty_id=request.faculty_id,

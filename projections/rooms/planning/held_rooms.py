@@ -42,7 +42,9 @@ def _missed_rooms(row: PreviewRow, term: Term) -> int:
     is_displaced = request.keeps_room and not row.is_known and not row.former and row.planned != request.room
     if not (is_denied or is_displaced or row.conflict == Conflict.ROOM_UNAVAILABLE):
         return 0
-    rooms = suitable_rooms(catalog, request.faculty_id, request.fit or ANY, is_lab=bool(request.labs))
+    rooms = suitable_rooms(
+        catalog, request.faculty_id, (request.as_sent() if is_denied else request).fit or ANY, is_lab=bool(request.labs)
+    )
     if is_denied:
         return rooms
     return rooms & (1 << catalog.ids.index(request.room)) if request.room in catalog.ids else 0

@@ -10,7 +10,12 @@ from projections.rooms.planning.term_bookings import ImportHistory
 
 
 @added_fields(
-    "since", "list_name", "adopts", "overruled", "releases_missing", later=[("is_past_locked",), ("over_capacity",)]
+    "since",
+    "list_name",
+    "adopts",
+    "overruled",
+    "releases_missing",
+    later=[("is_past_locked",), ("over_capacity",), ("spread",)],
 )
 class ImportOptions(NamedTuple):
     """The user's choices for an import.
@@ -29,6 +34,7 @@ class ImportOptions(NamedTuple):
     releases_missing: Release the bookings whose rows have left the list.
     is_past_locked: Set by the preview if the term's rules make every row begin today.
     over_capacity: The indexes of the rows that keep the rooms that they name although those have too few seats.
+    spread: Give each new row for one date as many classrooms as its size needs.
     """
 
     again: bool = False
@@ -44,6 +50,7 @@ class ImportOptions(NamedTuple):
     releases_missing: bool = False
     is_past_locked: bool = False
     over_capacity: frozenset[int] = frozenset()
+    spread: bool = False
 
 
 @added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable", "exported")])

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
+from projections.rooms.domain.requested_dates import is_single_date
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
 
@@ -11,7 +13,12 @@ CALENDAR_DATES: Final = "calendar_dates"
 """In `ImportedRequest.stated` if the list gives dates instead of weeks."""
 
 
-@added_fields("row_id", "stated", "members", later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",)])
+@added_fields(
+    "row_id",
+    "stated",
+    "members",
+    later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",), ("is_spread",)],
+)
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
 
@@ -26,6 +33,7 @@ class ImportedRequest(NamedTuple):
     - `meanings`, `sources`: as in `Origin`
     - `former_keys`: its faculty id and name under earlier tables of columns. A row without meeting times has its
       transaction id instead of its name
+    - `is_spread`: it is sent as a spread request. Until then it has one classroom and its seats, like its row
     """
 
     line: int
@@ -43,6 +51,7 @@ class ImportedRequest(NamedTuple):
     meanings: tuple[str, ...] = ()
     sources: tuple[str, ...] = ()
     former_keys: tuple[tuple[int, str], ...] = ()
+    is_spread: bool = False
 
     @property
     def key(self) -> tuple[int, str]:
@@ -61,6 +70,23 @@ class ImportedRequest(NamedTuple):
         """The name of its section, such as `CHEM 3400 A`, followed by those of cross-listed sections."""
         requirements = self.fit or ANY
         return section_name(self.program, requirements.group), *requirements.also
+
+    @property
+    def can_be_spread(self) -> bool:
+        """Whether it asks for one classroom and has a size, and is for one date or succeeds a spread request."""
+        fit = self.fit or ANY
+        return self.room_counts == (1, 0) and fit.seats > 0 and (self.is_spread or is_single_date(fit))
+
+    def as_sent(self) -> ImportedRequest:
+        """Return the request with the room counts and requirements that the servers receive."""
+        fit = self.fit or ANY
+        return self._replace(classrooms=0, fit=with_headcount(fit, fit.seats)) if self.is_spread else self
+
+    def as_listed(self) -> ImportedRequest:
+        """Reverse `as_sent`, so that a logged request can be compared with a row."""
+        if not self.is_spread and (self.classrooms or self.labs):
+            return self
+        return self._replace(classrooms=1, fit=headcount_as_seats(self.fit or ANY), is_spread=True)
 
     def has_stated_field(self, field: str) -> bool:
         return self.stated is None or field in self.stated

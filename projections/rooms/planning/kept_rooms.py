@@ -61,8 +61,11 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]
         rooms = [each.id for each in booking.rooms_during(remaining)]
         rooms = [only_from] if only_from in rooms else rooms
         changes[amendment] = [Change(*request.key, old, room) for old in rooms if old != room]
+        if request.is_spread:  # the named room seats everyone, so it replaces all the others
+            moved = [] if room in rooms else changes[amendment][:1]
+            changes[amendment] = [each if each in moved else each._replace(to="") for each in changes[amendment]]
         if (changes[amendment] or amendment.origin) and is_suitable(
-            room, request._replace(fit=booking.requirements), term
+            room, request._replace(fit=booking.requirements).as_listed(), term
         ):
             rows[index] = RowAmendment(amendment, request.program, booking.requirements)
 
@@ -90,6 +93,8 @@ def return_to_former_rooms(
     request, new = row.wish, dry_run.booking(*row.wish.key)
     if sum(request.room_counts) != 1 or not new.requirements.hours or any(each.field == ROOMS for each in row.changes):
         return []
+    if request.is_spread and len(new.placements) > 1:
+        return []
     for old in former:
         targets = old.rooms_during(new.meetings & old.meetings)
         # Meetings that had different rooms keep them. Otherwise new meetings follow the others.
@@ -99,7 +104,7 @@ def return_to_former_rooms(
         corrections = []
         for target, times in targets.items():
             for room, common_times in new.rooms_during(times).items():
-                if room != target and is_suitable(target.id, request._replace(fit=new.requirements), term):
+                if room != target and is_suitable(target.id, request._replace(fit=new.requirements).as_listed(), term):
                     at = whole_meetings(new.requirements.times, common_times).periods() if len(targets) > 1 else None
                     corrections.append(
                         NO_CORRECTION._replace(changes=(Change(*request.key, room.id, target.id),), at=at)
@@ -114,14 +119,14 @@ def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequen
     free_rooms, remaining_times = FreeRooms(term), date_scope(term.calendar, dry_run.since).times
     catalog, moves = term.catalog, []
     for index, row_changes in changes.items():
-        if not row_changes:
+        if not (row_changes and row_changes[0].to):
             continue
         key = row_changes[0].faculty_id, request_id_of(row_changes[0].transaction_id)
         new_room = catalog.bits[catalog.ids.index(row_changes[0].to or "")]
         requirements, placements = dry_run.state.placements(key)
         free_rooms.vacate(dry_run.state, key)
         for room, times, _ in placements:
-            if any(change.room == catalog.ids[room] for change in row_changes):
+            if any(change.to and change.room == catalog.ids[room] for change in row_changes):
                 moves.append((index, new_room, times & remaining_times, requirements.times))
             else:
                 free_rooms.take_during(catalog.bits[room], times, requirements.times)

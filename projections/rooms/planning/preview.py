@@ -10,6 +10,7 @@ from typing import TypeAlias
 
 from projections.rooms.commands import ACCEPTED, Change
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.headcount import times_without_enough_seats
 from projections.rooms.domain.requested_dates import resolve_dates, seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, shown_program
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
@@ -82,9 +83,10 @@ class ImportPreview:
                 return resumed_preview
             replanned = self.run(wishes, term, options, out_of_time, progress, context=context)
             return replanned if replanned.assigned_count > resumed_preview.assigned_count else resumed_preview
-        if options.in_order or options.ignore_order or len(set(map(_is_plannable_section, wishes))) < 2:
+        is_reordered = options.spread or len(set(map(_is_plannable_section, wishes))) > 1
+        if options.in_order or options.ignore_order or not is_reordered:
             return self._run(wishes, term, options, planner, context)
-        # Requests for several rooms are sent before the plan, so they could take the room of an earlier row.
+        # Requests for several rooms are sent outside the plan, so they could take the room of an earlier row.
         in_order = self._copy()._run(wishes, term, options._replace(in_order=True), planner, context)
         planned_preview = self._run(wishes, term, options, planner, context)
         if all(
@@ -174,6 +176,8 @@ class ImportPreview:
                 is_lab = is_suitable(request.room, request._replace(classrooms=0, labs=1), open_term)
                 rows[index] = rows[index]._replace(is_room_unsuitable=True, is_room_a_lab=is_lab)
             elif is_suitable(request.room, request, open_term, must_be_free=True):
+                if is_over_capacity:  # the user chose this one room for everyone
+                    rows[index] = rows[index]._replace(wish=rows[index].wish._replace(is_spread=False))
                 rows[index] = rows[index]._replace(planned=request.room, is_over_capacity=is_over_capacity)
                 self._reserve_rows(rows, [index], term)
                 kept_indexes.append(index)
@@ -187,14 +191,16 @@ class ImportPreview:
         new_indexes = [index for index in sent_indexes if not rows[index].is_known and index not in changed_indexes]
         # These go first, because any other request could take their rooms.
         kept_indexes = self._keep_rooms(rows, new_indexes, term, options.over_capacity)
-        sent_indexes, new_indexes = (sorted(set(part) - set(kept_indexes)) for part in (sent_indexes, new_indexes))
+        spread_indexes = [] if options.in_order else _spread_rows_in_order(rows, set(new_indexes) - set(kept_indexes))
+        preview, set_aside = preview._replace(last=spread_indexes), {*kept_indexes, *spread_indexes}
+        sent_indexes, new_indexes = (sorted(set(part) - set_aside) for part in (sent_indexes, new_indexes))
         section_indexes = []
         for index in () if options.in_order else new_indexes:
             request = rows[index].wish
             if _is_plannable_section(request) and _has_meetings(request.fit or ANY, preview.calendar):
                 section_indexes.append(index)
         if not section_indexes:
-            self._reserve_rows(rows, sent_indexes, term)
+            self._reserve_rows(rows, (*sent_indexes, *preview.last), term)
             return preview._replace(first=[*kept_indexes, *sent_indexes])
         preview = preview._replace(
             first=[*kept_indexes, *sorted(set(new_indexes) - set(section_indexes))],
@@ -222,7 +228,7 @@ class ImportPreview:
         planned_indexes.sort(key=lambda index: rows[index].wish.faculty_id)
         preview = preview._replace(
             planned=[*planned_indexes, *preview.planned],
-            last=[index for index in section_indexes if not rows[index].planned],
+            last=[*(index for index in section_indexes if not rows[index].planned), *preview.last],
         )
         if preview.moves:  # repeat these requests, to show the rooms that they have after the moves
             self._reserve_rows(rows, preview.first, term)
@@ -270,6 +276,10 @@ class ImportPreview:
         if not requirements.hours and request.fit is not None and outcome.now is None:
             requirements = request.fit
         rooms, remaining = term.catalog.rooms, date_scope(term.calendar, self._dry_run.since).times
+        if not (outcome.asked_classrooms or outcome.asked_labs):
+            meetings = requested_times(term.calendar, requirements.times) & remaining
+            lacking = times_without_enough_seats(requirements.headcount, term.catalog, placements, meetings)
+            return [rooms[room].id for room, times, _ in placements if times.overlaps(lacking)]
         return [
             rooms[room].id
             for room, times, _ in placements
@@ -327,6 +337,15 @@ class ImportPreview:
         if row.planned is None or row.wish.fit is None:
             return False
         return is_suitable(row.planned, row.wish, self._dry_run.term(term), must_be_free=True)
+
+
+def _spread_rows_in_order(rows: Sequence[PreviewRow], indexes: Iterable[int]) -> list[int]:
+    """Order the spread rows, which follow the plan because they can use any rooms that it leaves.
+
+    Rows with required features have the least choice. Then larger ones go first, so that no small exam wastes a hall.
+    """
+    fits = {index: rows[index].wish.fit or ANY for index in indexes if rows[index].wish.is_spread}
+    return sorted(fits, key=lambda index: (-len(fits[index].needs), -fits[index].seats, index))
 
 
 def _seats_if_too_small(request: ImportedRequest, term: Term) -> int:

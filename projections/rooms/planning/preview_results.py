@@ -175,7 +175,7 @@ class ListPreview(NamedTuple):
     replacements: The changed rows to request one by one, each with the allocations to release once it has its rooms.
     first: The other requests that are not part of `plan`; without a plan, all of them.
     planned: The sections with a planned room, and the requests that were sent before.
-    last: The sections without a planned room. They are sent so that their denial is logged and can be explained.
+    last: The sections without a planned room, so that their denial is logged and can be explained; then spread rows.
     sections: The row of each section of `plan`.
     may_move: Whether the term has allocations that a plan could move.
     moves_refused: Why the servers would refuse the moves. The plan then has none.

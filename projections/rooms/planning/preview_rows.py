@@ -49,6 +49,9 @@ class RowPreparer:
         if booking is not None:
             return self._row_for_booking(comparison, booking)
         self._dry_run.program_id(request.faculty_id, request.program)
+        keeps_kind = self._options.replaces is not False and any(each.is_active for each in comparison.former)
+        if request.is_spread or (self._options.spread and not keeps_kind):
+            request = request._replace(is_spread=request.can_be_spread)
         row = PreviewRow(
             request,
             _NO_RESULT,
@@ -67,7 +70,8 @@ class RowPreparer:
             return self._prepare_untimed_row(index, row)
         if comparison.retries is not None:
             stored_row = self._row_for_booking(comparison, comparison.retries)
-            if not self._should_retry(index, stored_row):
+            is_newly_spread = request.is_spread and not comparison.retries.request.is_spread
+            if not self._should_retry(index, stored_row, is_newly_spread):
                 return stored_row
         return self._as_new_request(row, comparison.first_day)
 
@@ -106,9 +110,9 @@ class RowPreparer:
     def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
         return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])
 
-    def _should_retry(self, index: int, stored_row: PreviewRow) -> bool:
+    def _should_retry(self, index: int, stored_row: PreviewRow, is_newly_spread: bool = False) -> bool:
         """Decide whether to try a request without rooms again. One that no room could satisfy always is."""
-        if self._options.again or stored_row.result.status == INVALID:
+        if self._options.again or is_newly_spread or stored_row.result.status == INVALID:
             self.retried[index] = stored_row
         return index in self.retried
 

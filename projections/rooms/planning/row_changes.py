@@ -138,7 +138,7 @@ class RowMerger:
             new_details, old_details = dict(new.details), dict(old.details)
             for name in sorted(new_details.keys() | old_details.keys()):
                 is_stated = name in new_details or DETAILS + name in (request.stated or ())
-                if is_stated and new_details.get(name) != old_details.get(name):
+                if is_stated and new_details.get(name) != old_details.get(name) and _is_listed_detail(name, booking):
                     fields.append(DETAILS + name)
         return fields
 
@@ -184,7 +184,8 @@ class RowMerger:
             fields.add(SECTIONS)
         if booking.is_moved_by_hand and imported.has_kept_rooms and imported.room not in self._current_rooms(booking):
             fields.add(ROOM)
-        return fields | {DETAILS + name for name, _ in set(current.details) ^ set(imported.details)}
+        details = set(current.details) ^ set(imported.details)
+        return fields | {DETAILS + name for name, _ in details if _is_listed_detail(name, booking)}
 
     def pending_fields(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> list[str]:
         """Return those of the row's changed fields in which the booking does not have the row's value yet."""
@@ -383,6 +384,11 @@ def _has_kept_rooms(booking: TermBooking, room: str) -> bool:
     # Older releases merged parallel classes, and recorded their named rooms only as preferences.
     preferences = booking.outcome.fit.wishes if booking.has_origin and not booking.origin.rooms_kept else ()
     return booking.origin.has_kept_rooms or (len(preferences) > 1 and room in preferences)
+
+
+def _is_listed_detail(name: str, booking: TermBooking) -> bool:
+    """Return False for the headcount of a spread booking, which follows the row's size and not its detail."""
+    return name != "headcount" or not booking.request.is_spread
 
 
 def _is_series(times: Requirements) -> bool:

@@ -155,7 +155,8 @@ class RowComparer:
         if sources and not row.request.has_stated_field(ACCOUNTS):
             requirements = self._merger.instructors.inherit(requirements, sources)
             origin = origin.with_accounts(requirements.accounts)
-        return with_origin(row.request, requirements, origin)
+        request = row.request._replace(is_spread=any(booking.request.is_spread for booking in earlier))
+        return with_origin(request, requirements, origin)
 
     def report_conflict(
         self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
@@ -292,7 +293,7 @@ class RowComparer:
             ):
                 amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
             return RowComparison(row.request, booking, amendment, [booking], changes)
-        request = row.request
+        request = row.request._replace(is_spread=booking.request.is_spread)
         if ROOMS not in applied:
             request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
         requirements = merger.merged_requirements(row, booking, applied)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
@@ -59,7 +60,7 @@ class SupersededAllocation(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class TermBooking:
-    """A request that has a result. `request` is as it was first sent.
+    """A request that has a result. `request` is as it was first sent; a spread one has its headcount as seats.
 
     `names` and `origin` have the values of its row, or its current values if it was made by hand. `is_interrupted`
     means that it was denied, and that its import stopped after releasing a booking to make room for it.
@@ -167,7 +168,9 @@ def _build_bookings(
             outcome.asked_classrooms,
             outcome.asked_labs,
             original if any(original) else None,
-        )
+        ).as_listed()
+        if request.is_spread:
+            outcome = outcome._replace(fit=headcount_as_seats(outcome.fit))
         if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
             names = (origin.name, *original.also) if origin.name else request.names
             bookings.append(TermBooking(request, outcome, names, origin, is_imported=True, has_origin=True))

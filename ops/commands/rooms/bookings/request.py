@@ -54,6 +54,7 @@ from ops.text.formatting import printable_text
 from ops.text.output_formats import JSON, TABLE
 from ops.text.translations import get_translations
 from projections.rooms.commands import ACCEPTED, DENIED, UNAVAILABLE
+from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements, dated_span_text
 
@@ -68,6 +69,7 @@ EXIT_CODES = {ACCEPTED: OK, UNAVAILABLE: UNREACHABLE, UNKNOWN: UNREACHABLE}
 @click.option("--faculty", "faculty_id", type=int, metavar="ID", help="The program's faculty.")
 @click.option("--term", type=NAME, help="The term (default: the current one).")
 @click.option("--partial", is_flag=True, help="Accept fewer rooms if not all are available.")
+@click.option("--spread", is_flag=True, help="Take as many classrooms as --seats people need.")
 @request_field_options
 @click.option("--from", "first", type=DATE, metavar="DATE", help="The first day (default: today).")
 @click.option("--until", "last", type=DATE, metavar="DATE", help="The last day (default: the term's).")
@@ -82,7 +84,8 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
     """Request CLASSROOMS classrooms and LABS labs for PROGRAM from its faculty.
 
     A LABEL is a piece of equipment, a building or any other attribute in the room list. --need and --prefer may be
-    repeated. --seats, --need and --prefer apply to every room of the request, including labs.
+    repeated. --seats, --need and --prefer apply to every room of the request, including labs. With --spread, --seats is
+    a total, as for an exam; leave out CLASSROOMS and LABS.
 
     With --when, the rooms are booked only for those hours of each week, and others can use them at other times. Common
     notations such as "LMi 8-10" and "MWF 9:00 AM - 9:50 AM" are accepted, and their interpretation is printed. --weeks
@@ -113,6 +116,7 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
       aulario request --faculty 1 "Cálculo I" 1 0 --seats 45 --when "LMi 8-10" --group 02
       aulario request --faculty 1 Taller 1 0 --seats 20 --when "Vi 14-18" --weeks 1-7,9
       aulario request --faculty 1 "Guest lecture" 1 0 --seats 80 --when "Oct 14 10-12"
+      aulario request --faculty 1 "Final exam" --spread --seats 450 --when "Dec 9 9-12"
       aulario request --faculty 1 Choir 1 0 --when "Tu 18-20" --from 2026-10-06 --until 2026-11-24
       aulario request --faculty 1 Workshop 1 0 --when "Oct 12-14 9-17" --detail title=Welding
     """
@@ -125,7 +129,9 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
         raise click.UsageError("Missing argument 'PROGRAM'.")
     if faculty_id is None:
         raise click.UsageError("Missing option '--faculty'.")
-    if counts.count(None) != (2 if values["is_random"] else 0):
+    if values["spread"]:
+        counts = counts[0] or 0, counts[1] or 0
+    elif counts.count(None) != (2 if values["is_random"] else 0):
         raise click.UsageError("give either CLASSROOMS and LABS or --random")
     sample = random_request(Random(), program) if values["is_random"] else None
     classrooms, labs = counts if sample is None else (sample.classrooms, sample.labs)
@@ -137,6 +143,7 @@ def request(cluster: ClusterOptions, faculty_id: int | None, term: str | None, o
         classrooms=classrooms,
         labs=labs,
         partial=values["partial"],
+        spread=values["spread"],
         fields=parse_field_options(values),
         days=parse_day_options(values),
     )
@@ -257,15 +264,17 @@ def _exit_code(response: Res) -> int:
 
 def _retry_command(request: ProgramRequest, faculty_term: str, faculty_id: int, cluster_flags: str) -> str:
     """Return the command line that retries a request. It names the term, since the faculty's default may change."""
+    is_spread = not (request.classrooms or request.labs)
     return pasteable_command(
         "request",
-        (request.program, request.classrooms, request.labs),
+        (request.program,) if is_spread else (request.program, request.classrooms, request.labs),
         cluster_flags,
         f"--faculty {faculty_id}",
         pasteable_option("--transaction-id", request.transaction_id),
         pasteable_option("--term", faculty_term if request.term is None else request.term),
         "--partial" if request.partial else "",
-        *_requirement_options(request.fit),
+        "--spread" if is_spread else "",
+        *_requirement_options(headcount_as_seats(request.fit or ANY) if is_spread else request.fit),
     )
 
 

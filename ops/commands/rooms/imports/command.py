@@ -54,6 +54,7 @@ from ops.text.output_formats import JSON, TABLE
     "--list", "list_name", type=NAME, metavar="NAME", help="Keep this list apart from others with the same sections."
 )
 @click.option("--keep-rooms", is_flag=True, help="Give sections the rooms that the file names.")
+@click.option("--spread", is_flag=True, help="Give new rows for one date as many classrooms as they need.")
 @click.option("--in-order", is_flag=True, help="Assign rooms row by row, without a plan.")
 @click.option("--ignore-order", is_flag=True, help="Give earlier rows no priority, if more then fit.")
 @click.option("--move", is_flag=True, help="Move existing allocations if more sections then fit.")

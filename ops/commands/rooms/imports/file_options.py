@@ -36,3 +36,4 @@ class FileOptions(NamedTuple):
     forget_answers: bool
     show_all: bool
     is_dry_run: bool
+    spread: bool = False

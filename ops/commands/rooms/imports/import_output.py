@@ -27,6 +27,7 @@ from ops.text.formatting import format_count, printable_text
 from ops.text.import_plans import (
     FullSlotText,
     could_moves_help,
+    could_spreading_help,
     first_day_in_words,
     full_slots_in_words,
     outcome_in_words,
@@ -153,6 +154,8 @@ def print_room_plan(report: ImportReport, preview: ListPreview) -> None:
         )
     if gain := sections_gained_by_ignoring_order(preview):
         echo(f"--ignore-order would assign {gain} more, but some earlier rows would lose their rooms.")
+    if could_spreading_help(preview):
+        echo("--spread may assign more by giving rows for one date, such as exams, several classrooms.")
     if could_moves_help(preview):
         echo("--move may assign more by moving existing allocations to other rooms.")
     print_moves(preview)

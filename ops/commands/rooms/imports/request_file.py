@@ -240,6 +240,7 @@ def _build_import_options(options: FileOptions) -> ImportOptions:
         list_name=options.list_name or "",
         adopts=bool(options.replaces),
         releases_missing=options.release_missing,
+        spread=options.spread,
     )
 
 
@@ -260,7 +261,7 @@ class _TerminalImport(ListImport):
                 return self.plan()
         except OperationError as error:
             needs_log = options.again or options.ignore_order or options.move or options.releases_missing
-            if needs_log or options.list_name or self.is_dry_run:
+            if needs_log or options.spread or options.list_name or self.is_dry_run:
                 raise
             echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
             echo("answers kept by earlier imports cannot be read either; give them with --value", err=True)

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Annotated, Literal, cast
 
 import msgspec
-from msgspec import Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import normalize_nfc
 from nodes.rooms import principals
@@ -62,7 +62,7 @@ class RequestPath(Input):
 
 class RoomRequest(Input):
     program: Annotated[Name, Meta(description="The program's name or, for a requester, the title.")]
-    classrooms: _Count = 1
+    classrooms: Annotated[_Count, Meta(description="By default 1, or 0 with `spread`.")] | UnsetType = UNSET
     labs: _Count = 0
     term: Name | None = None
     partial: Annotated[bool, Meta(description="Accept fewer rooms if not all are free.")] = False
@@ -83,6 +83,11 @@ class RoomRequest(Input):
     group: Annotated[Name | None, Meta(description="The section.")] = None
     hold: Annotated[bool, Meta(description="Only hold the rooms, for five minutes or until you answer.")] = False
     room: Annotated[Name | None, Meta(description="Exactly this room. A requester must name one.")] = None
+    spread: Annotated[bool, Meta(description="`seats` is a total: take as many classrooms as it needs.")] = False
+
+    @property
+    def classroom_count(self) -> int:
+        return int(not self.spread) if self.classrooms is UNSET else self.classrooms
 
 
 class RequestResult(msgspec.Struct):
@@ -116,9 +121,10 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         faculty=faculty_id,
         program=validate_name("program", body.program),
         term=term,
-        classrooms=body.classrooms,
+        classrooms=body.classroom_count,
         labs=body.labs,
         partial=body.partial,
+        spread=body.spread,
         fields=parse_booking_fields(body),
         days=DayRange(body.first, body.until, body.on, body.whole_term),
     )
@@ -158,8 +164,8 @@ def require_own_booking(call: Call, faculty_id: int, transaction_id: str) -> Non
 def _require_single_room(api: ApiContext, term: str, body: RoomRequest) -> Room:
     if body.room is None:
         raise invalid_field_error("room", "a requester must name a room")
-    if body.classrooms + body.labs != 1 or body.partial or body.hold:
-        raise invalid_field_error("room", "cannot be combined with several rooms, partial or hold")
+    if body.classroom_count + body.labs != 1 or body.partial or body.hold:
+        raise invalid_field_error("room", "cannot be combined with several rooms, spread, partial or hold")
     for room in api.room_maps.catalog(term).current_rooms:
         if room.id == normalize_nfc(body.room):
             return room

@@ -43,6 +43,7 @@ class ImportParameters(Input):
     sheet: list[str] = []  # noqa: RUF012 - msgspec copies it
     keep_rooms: Annotated[bool, Meta(description="Give sections the rooms that a file names.")] = False
     cross_listed: Annotated[bool, Meta(description="Give a file's sections that are taught together one room.")] = False
+    spread: Annotated[bool, Meta(description="Give new rows for one date as many classrooms as they need.")] = False
 
 
 async def import_sections(call: Call, parameters: ImportParameters, body: SectionList | bytes) -> ImportResult:
@@ -65,6 +66,7 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         sheets=parameters.sheet,
         keep_rooms=parameters.keep_rooms,
         cross_listed=parameters.cross_listed,
+        spread=parameters.spread,
         charset=content_type.get_content_charset("") if isinstance(body, bytes) else "",
     )
     return await run_import(call, sections, is_preview=parameters.plan)
