@@ -19,7 +19,7 @@ from tests.laws.free_rooms import free_rooms
 from tests.laws.story import UNDOS
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, differences, partners_of
 
-NEW_BOOKINGS = "book", "book_exam", "hold", "accept_offer"
+NEW_BOOKINGS = "book", "book_exam", "spread_exam", "hold", "accept_offer"
 
 
 class Exemption(NamedTuple):
@@ -375,7 +375,7 @@ def _(case):
     former = [each for each in case.before if each.number in numbers]
     has_first_accounts = case.listed and former and not any(each.people for each in former)
     keys = {(case.section, case.story.campus.history.booking_by_number(number).faculty_id) for number in numbers}
-    is_first = case.kind in ("book", "book_exam", "hold") or keys - case.story.taught
+    is_first = case.kind in ("book", "book_exam", "spread_exam", "hold") or keys - case.story.taught
     return case.text.startswith("no mail") and (is_first or has_first_accounts)
 
 
@@ -462,7 +462,7 @@ def _(case):
 @allows("seats", "the user gives up the room, or names one that is too small")
 def _(case):
     names_room = case.step.get("room") in (*case.change.action.words, *case.change.action.call)
-    return names_room or case.kind in ("release_room", "undo_offer", *UNDOS)
+    return names_room or case.kind in ("book_exam", "release_room", "undo_offer", *UNDOS)
 
 
 @allows("effect conflict complete last_list", "an edit by hand stays")

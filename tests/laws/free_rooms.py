@@ -24,7 +24,7 @@ def free_rooms(change, times, timetable, *, ignored=(), is_lab=False, needs=()):
 
 
 def can_be_seated(change, meetings):
-    """Return whether a free room seats these meetings of one booking. An exam may add up several rooms."""
+    """Return whether a free room seats these meetings of one booking. A headcount may add up several rooms."""
     booking = change.story.campus.history.booking_by_number(meetings[0].number)
     others = [each for each in change.after if each.number != booking.number]
     # A section keeps one room for all its meetings.
@@ -32,6 +32,6 @@ def can_be_seated(change, meetings):
     times = {each.time for each in change.after if each.number == booking.number and each.day >= first_day}
     rooms = free_rooms(change, times, others, is_lab=bool(booking.parameters.labs), needs=booking.requirements.needs)
     seats = [SEATS[room] for room in rooms]
-    return (sum(seats) if meetings[0].section.endswith("exam") else max(seats, default=0)) >= max(
-        each.size for each in meetings
-    )
+    is_new_row = change.action.listed and booking.number >= change.first_seq
+    may_spread = booking.headcount or (is_new_row and "--spread" in change.action.listed.options)
+    return (sum(seats) if may_spread else max(seats, default=0)) >= max(each.size for each in meetings)

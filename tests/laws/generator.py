@@ -162,24 +162,28 @@ class Generator:
             elif section_of_row(row) == section:
                 row["Hours"] = f"{row['Hours'].rpartition(' ')[0]} {clock}"
 
+    def _exam_list(self, story):
+        random = self.random
+        course = random.choice(self.courses)
+        day, hours = self._when(story).split()
+        row = {
+            "Faculty": 1,
+            "Course": course,
+            "Section": "01",
+            "Students": random.choice((25, 45, 75, 120)),
+            "Title": EXAM,
+            "Date": day,
+            "Hours": hours,
+        }
+        self.exam_rows = [*self._some([each for each in self.exam_rows if each["Course"] != course], 0.8), row]
+        return deepcopy({"rows": self.exam_rows, "columns": list(row), "options": self.options})
+
     def _list(self, story):
         random = self.random
         if "changing options" in self.features and random.random() < 0.4:
             self.options = sorted(set(self.options) ^ {random.choice(OPTIONS)})
         if "exam lists" in self.features and random.random() < 0.3:
-            course = random.choice(self.courses)
-            day, hours = self._when(story).split()
-            row = {
-                "Faculty": 1,
-                "Course": course,
-                "Section": "01",
-                "Students": random.choice((25, 45, 75, 120)),
-                "Title": EXAM,
-                "Date": day,
-                "Hours": hours,
-            }
-            self.exam_rows = [*self._some([each for each in self.exam_rows if each["Course"] != course], 0.8), row]
-            return deepcopy({"rows": self.exam_rows, "columns": list(row), "options": self.options})
+            return self._exam_list(story)
         if "changing columns" in self.features and random.random() < 0.3:
             column = random.choice(("Students", *OPTIONAL_COLUMNS[1:]))
             self.columns = [each for each in self.columns if each != column] + [column] * (column not in self.columns)
@@ -219,6 +223,7 @@ class Generator:
                 **dict.fromkeys(("dismiss", "accept_offer"), booking.state == "denied"),
                 "undo_offer": booking.state == "confirmed" and booking.transaction_id in story.offer_ids,
                 "resize_exam": booking.state == "confirmed" and booking.headcount,
+                "resize_spread": booking.state == "confirmed" and not booking.room_count,
             }
             if is_suitable.get(kind, booking.state == "confirmed" and not (booking.headcount and "resize" in kind)):
                 targets += [each for each in story.timetable if each.number == number]

@@ -43,8 +43,8 @@ class History:
         self.tried, self.accepted, self.exceptions = Counter(), Counter(), Counter()
         self.allows_known_faults, self.shell_lines = allows_known_faults, []
 
-    def play_random(self, seed):
-        generator, sampler = Generator(seed), Random(seed)
+    def play_random(self, seed, generator_class=Generator):
+        generator, sampler = generator_class(seed), Random(seed)
         while len(self.steps) < STEP_COUNT and not self._is_over:
             self.story.advance(generator.next_time())
             sample = [law for law in SAMPLED_LAWS if sampler.random() < SAMPLED_SHARE]

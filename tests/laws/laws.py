@@ -126,13 +126,23 @@ def pages_work(change):
     assert outcome.status == 0, outcome
     history = story.campus.history
     bookings = {each: history.booking_by_number(each.number) for each in change.after if each.day >= story.today}
-    by_id = {booking.transaction_id: each for each, booking in bookings.items() if len(each.rooms) < booking.room_count}
+    by_id = {
+        booking.transaction_id: each
+        for each, booking in bookings.items()
+        if len(each.rooms) < (booking.room_count or 1)
+    }
     listed = {row["transaction"]: row["section"] for row in outcome.rows if row["kind"].startswith("no_room")}
     for booking_id in sorted(by_id.keys() - listed.keys()):
         if not ((meeting := by_id[booking_id]).rooms or meeting.has_ended(story.now)):
             yield Violation(f"{meeting} is not under Today", meeting.section)
     for booking_id in sorted(listed.keys() - by_id.keys()):
         yield Violation(f"Today lists {listed[booking_id]}, which lacks no room")
+    details = {row["transaction"]: row["detail"] for row in outcome.rows}
+    for each, booking in bookings.items():
+        if booking.headcount and each.rooms and each.section.endswith("exam") and len(booking.requirements.dates) == 1:
+            shown = re.match(rf"(\d+) of {each.size} people", details.get(booking.transaction_id, ""))
+            if (int(shown[1]) if shown else 0) != max(each.size - each.seats, 0) and change.kind != "close_term":
+                yield Violation(f"Today miscounts the people of {each} who have no seat", each.section)
     changed = {step.after.number for seq in range(change.first_seq, history.seq + 1) for step in history.steps_at(seq)}
     for booking in history.bookings(TERM) if change.events else ():
         if booking.state == DENIED and any(each.number == booking.number for each in change.after):

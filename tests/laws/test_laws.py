@@ -14,11 +14,13 @@ import pytest
 
 from ops.lab.scratch_directory import find_free_base_port
 from tests.laws.campus import opened_campus, run_command
-from tests.laws.generator import KINDS
+from tests.laws.exam_generator import WEIGHTS, ExamGenerator
+from tests.laws.generator import KINDS, Generator
 from tests.laws.histories import History
 from tests.unit.ops.command import json_lines
 
 SAVED, FIXED_SEEDS = Path(__file__).parent / "saved", range(100)
+EXAM_SEEDS = range(20)
 
 
 def saved_histories():
@@ -37,10 +39,10 @@ def describe_failure(history):
 
 
 @cache
-def play(seed):
+def play(seed, generator_class=Generator):
     """Return the counts of a random history, and the description of its failure if it has one."""
     with opened_campus() as campus:
-        history = History(campus).play_random(seed)
+        history = History(campus).play_random(seed, generator_class)
         # Shrinking can drift to another fault, so the report has the original too.
         problem = (
             history.failure
@@ -63,6 +65,20 @@ def test_saved_history(path):
 def test_random_history(seed):
     if problem := play(seed)[-1]:
         pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(*EXAM_SEEDS)
+def test_random_history_of_exams(seed):
+    if problem := play(seed, ExamGenerator)[-1]:
+        pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.summary
+def test_every_kind_of_step_for_exams_succeeds():
+    accepted = sum((play(seed, ExamGenerator)[1] for seed in EXAM_SEEDS), Counter())
+    assert [kind for kind in WEIGHTS if accepted[kind] < 2] == []
 
 
 @pytest.mark.slow

@@ -129,6 +129,12 @@ class UseCases:
         call = "book_rooms", "", self._new_id(), name, rooms, values
         return self._new_booking(section_of(name, EXAM), when, lambda each: set(each.rooms) == set(rooms), call=call)
 
+    def spread_exam(self, name, size, when, person):
+        program, group = name.split()
+        words = "request", program, "--spread", "--faculty", 1, "--group", group, "--seats", size, "--when", when
+        words += "--detail", f"title={EXAM}", "--account", person, "--transaction-id", self._new_id(), "--new", *JSON
+        return self._new_booking(section_of(name, EXAM), when, lambda each: each.seats >= size, words=words)
+
     def hold(self, name, size, hours, choice):
         call = "hold", "", self._new_id(), name, [], {"seats": size, "when": hours}, choice % 3 > 0
         action = self._new_booking(section_of(name), hours, lambda each: each.seats >= size, call=call)
@@ -171,6 +177,9 @@ class UseCases:
 
     def resize_exam(self, meeting, size):
         return self._amend(meeting, "", [SIZE, ROOM], lambda each: each.size == size, "--detail", f"headcount={size}")
+
+    def resize_spread(self, meeting, size):
+        return self.resize(meeting, "", size)
 
     def resize_by_api(self, meeting, size):
         call = "correct", "", [self._find(meeting)[1].transaction_id], {"seats": size}

@@ -439,7 +439,8 @@ class RequestedChanges:
         if not section.counts_seats:
             return NEVER
         times = Times.of(section.fit.times)
-        return times_without_enough_seats(section.headcount, self._term.catalog, section.placements, times)
+        gaps = times_without_enough_seats(section.headcount, self._term.catalog, section.placements, times)
+        return gaps if gaps.overlaps(requested_times(self._term.calendar, section.fit.times)) else NEVER
 
     def _may_exceed_grant(self, section: AffectedAllocation) -> bool:
         """Return whether rooms may be added without a gap. The read position keeps two senders from both doing so."""
