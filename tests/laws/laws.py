@@ -109,7 +109,7 @@ def _mail_to_faculties(change, drafts, before, after):
     # A booking that stays may have other news, such as its enrollment.
     staying = {each.number for each in before} & {each.number for each in after}
     # It is no news that a section joins or leaves a class which keeps its times and rooms.
-    shared = {(time, rooms) for time, rooms, _ in old & new}
+    shared = {(time, rooms) for time, rooms, _ in old & new if rooms}
     lasting = {each.section for each in before} & {each.section for each in after}
     changed = {section for time, rooms, section in old ^ new if section in lasting or (time, rooms) not in shared}
     changed = partners_of(changed, before, after)

@@ -6,10 +6,14 @@ from collections.abc import Iterator, Sequence
 
 from ops.services.bookings.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.headcount import seats_in, unseated_people
 from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.placement_differences import divide_times, moves_between
 from projections.rooms.domain.placements import (
     Move,
+    Placements,
     apply_moves,
     meeting_periods,
     times_in_room,
@@ -71,11 +75,12 @@ class _Reopening:
         seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]
         if not seqs or booking.ended_seq:
             return
-        for room, destination, times, _ in self._build_moves_to_former_rooms(booking, seqs):
-            assert destination is not None, "a section returns to a room"
-            old_room = "" if room is None else self._room_ids[room]
-            change = PlacementChange(*booking.key, old_room, self._room_ids[destination])
-            if times == Times.of(booking.hours):
+        counts_seats = booking.headcount and self._history.directory.format_level >= SIXTH_LEVEL
+        build_moves = self._build_moves_of_exam if counts_seats else self._build_moves_to_former_rooms
+        for room, destination, times, _ in build_moves(booking, seqs):
+            old_room, new_room = ("" if each is None else self._room_ids[each] for each in (room, destination))
+            change = PlacementChange(*booking.key, old_room, new_room)
+            if times == Times.of(booking.hours) and not (counts_seats and room is None):
                 yield change.as_simple_change()
             else:
                 periods = meeting_periods(booking.hours, times)
@@ -110,6 +115,30 @@ class _Reopening:
                 self._mark_occupied(self._room_ids[room], union(move.times for move in moves))
                 yield from moves
 
+    def _build_moves_of_exam(self, booking: Booking, closing_seqs: Sequence[int]) -> Iterator[Move]:
+        """Give an exam the rooms that it left in a closure, including those that its new rooms made unnecessary."""
+        placements = booking.placements
+        for seq in closing_seqs:
+            old, new = booking.at(seq - 1).placements, booking.at(seq).placements
+            lost = {
+                each: self._still_suitable_times(booking, seq, each.room, each.times - times_in_room(new, each.room))
+                for each in old
+            }
+            reopened = union(self._recoverable_times(booking, seq, each.room, times) for each, times in lost.items())
+            free = [
+                each._replace(
+                    times=self._available_times(booking, each.room, times) - times_in_room(placements, each.room)
+                )
+                for each, times in lost.items()
+            ]
+            for times in divide_times(reopened, (each.times for each in (*old, *placements, *free))):
+                returns = [Move(None, room, times, as_lab) for room, free_times, as_lab in free if free_times & times]
+                if moves := _exchange_exam_rooms(booking, old, placements, returns, times):
+                    placements = apply_moves(placements, moves)
+                    for each in free:
+                        self._mark_occupied(self._room_ids[each.room], each.times & times)
+        yield from moves_between(booking.placements, placements)
+
     def _still_suitable_times(self, booking: Booking, seq: int, room: int, times: Times) -> Times:
         """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
         old_requirements, now = booking.at(seq).requirements, booking.requirements
@@ -130,9 +159,7 @@ class _Reopening:
         """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""
         hours, parts = booking.hours, self._correction_builder.parts_of(self._room_ids[room])
         lifted_times = union(self._lifted_closures_by_seq[seq].get(part, NEVER) for part in parts)
-        taken_times = union(self._unavailable_times_by_room.get(part, NEVER) for part in parts)
-        blocked_times = times_within_term(self._correction_builder.calendar, taken_times, is_weekly(hours))
-        available_times = lost_times - whole_meetings(hours, blocked_times)
+        available_times = self._available_times(booking, room, lost_times)
         times = available_times & whole_meetings(hours, lifted_times)
         if not times:
             return NEVER
@@ -142,6 +169,29 @@ class _Reopening:
         ended_today = whole_meetings(hours, scope.times - own_times) - whole_meetings(hours, own_times)
         return (times - ended_today) | (available_times & (own_times - scope.times))
 
+    def _available_times(self, booking: Booking, room: int, times: Times) -> Times:
+        hours, parts = booking.hours, self._correction_builder.parts_of(self._room_ids[room])
+        taken_times = union(self._unavailable_times_by_room.get(part, NEVER) for part in parts)
+        blocked_times = times_within_term(self._correction_builder.calendar, taken_times, is_weekly(hours))
+        return times - whole_meetings(hours, blocked_times)
+
     def _mark_occupied(self, room: str, times: Times) -> None:
         for part in self._correction_builder.parts_of(room):
             self._unavailable_times_by_room[part] = self._unavailable_times_by_room.get(part, NEVER) | times
+
+
+def _exchange_exam_rooms(
+    booking: Booking, former: Placements, current: Placements, returns: list[Move], times: Times
+) -> list[Move]:
+    """Return `returns` and the moves out of the newer rooms that they make unnecessary, or [] if nothing is gained."""
+    catalog, moves = booking.term.catalog, list(returns)
+    old_rooms, rooms = ([each.room for each in side if each.times & times] for side in (former, current))
+    lacked_seats = seats_in(catalog, rooms) < booking.headcount
+    rooms += [move.to for move in returns if move.to is not None]
+    for room in sorted(set(rooms) - set(old_rooms), key=lambda room: (-catalog.rooms[room].seats, room)):
+        others = [other for other in rooms if other != room]
+        is_seated = others and not unseated_people(booking.headcount, {catalog.rooms[other]: times for other in others})
+        if is_seated and len(others) >= min(booking.room_count, len(old_rooms)):
+            rooms = others
+            moves.append(Move(room, None, times))
+    return moves if returns and (lacked_seats or moves != returns or set(rooms) <= set(old_rooms)) else []

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import zip_longest
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from projections.rooms import commands
@@ -13,6 +12,7 @@ from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.headcount import seats_in, times_without_enough_seats
 from projections.rooms.domain.meeting_times import each_week, spans_of
 from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
+from projections.rooms.domain.placement_differences import divide_times, moves_between
 from projections.rooms.domain.placements import Move, Placements, apply_moves
 from projections.rooms.policies.fewest_rooms import rooms_for_headcount
 
@@ -72,10 +72,12 @@ class ExamSeating:
         for room, times, _ in placements:
             self._scratch.vacate_during(self._catalog.bits[room], times, hours)
         sets = [placement.times for placement in placements] + [step.move.times for step in exam.steps]
-        parts = _divide(self._open_times(exam), sets)
+        parts = divide_times(self._open_times(exam), sets)
         moves = [move for part in parts for move in self._find_moves(exam, placements, part, allow_shortage)]
         if moves:
-            _set_result(exam, apply_moves(placements, moves))
+            for step in exam.steps:
+                step.result = []
+            exam.steps[0].result = moves_between(exam.placements, apply_moves(placements, moves))
         for room, times, _ in exam.decided_placements():
             self._scratch.take_during(self._catalog.bits[room], times, hours)
         return not self._unseated_times(exam)
@@ -127,25 +129,3 @@ class ExamSeating:
             kept,
             (exam.stored.asked_classrooms, exam.stored.asked_labs),
         )
-
-
-def _divide(times: Times, sets: Iterable[Times]) -> list[Times]:
-    """Divide `times` into parts that each lie wholly inside or outside each of the sets."""
-    parts = [times]
-    for other in dict.fromkeys(sets):
-        parts = [piece for part in parts for piece in (part & other, part - other) if piece]
-    return parts
-
-
-def _set_result(exam: AffectedAllocation, new: Placements) -> None:
-    """Replace the results of an exam's steps with the moves that lead to these placements."""
-    old, moves = exam.placements, list[Move]()
-    for times in _divide(Times.of(exam.fit.times), (placement.times for placement in (*old, *new))):
-        before, after = ({each.room: each.as_lab for each in side if each.times.overlaps(times)} for side in (old, new))
-        for as_lab in (False, True):
-            left = [room for room in before if room not in after and before[room] == as_lab]
-            taken = [room for room in after if room not in before and after[room] == as_lab]
-            moves += (Move(room, to, times, as_lab) for room, to in zip_longest(left, taken))
-    for step in exam.steps:
-        step.result = []
-    exam.steps[0].result = moves

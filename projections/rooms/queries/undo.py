@@ -17,10 +17,9 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.partial_undo import keep_ended_meetings, keep_past_instructors, without_changes_during
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.placement_differences import moves_between, pair_into_moves, subtract_placements
 from projections.rooms.domain.placements import (
     Move,
-    Placement,
-    Placements,
     apply_moves,
     meeting_periods,
     reschedule_placements,
@@ -244,9 +243,7 @@ def build_reversal_to_state(
 
 def _reversal_to(booking: Booking, target: BookingState) -> _Reversal:
     placements = reschedule_placements(booking.placements, booking.hours, target.requirements.times)
-    departures = _subtract_placements(placements, target.placements)
-    moves = list(_pair_into_moves(departures, _subtract_placements(target.placements, placements)))
-    return _Reversal(booking, target, moves)
+    return _Reversal(booking, target, moves_between(placements, target.placements))
 
 
 def _check_room_positions_unchanged(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
@@ -259,14 +256,6 @@ def _check_room_positions_unchanged(term: TermRoomHistory, seq: int, rooms: Iter
 
 def _conflict_error(seq: int, conflict_seq: int, description: str) -> UndoRefused:
     return UndoRefused(f"event {seq} cannot be undone: event {conflict_seq} {description}", conflict_seq)
-
-
-def _subtract_placements(placements: Placements, excluded_placements: Placements) -> list[Placement]:
-    differences = (
-        placement._replace(times=placement.times - times_in_room(excluded_placements, placement.room))
-        for placement in placements
-    )
-    return [placement for placement in differences if placement.times]
 
 
 def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
@@ -285,19 +274,23 @@ def _build_reversal(step: BookingStep, period: Times) -> _Reversal:
         raise conflict
     new_placements = reschedule_placements(new.placements, new.hours, old.hours)
     current_placements = reschedule_placements(current.placements, new.hours, old.hours)
-    gained_placements = _subtract_placements(new_placements, old.placements)
-    lost_placements = _subtract_placements(old.placements, new_placements)
-    if _subtract_placements(tuple(gained_placements), current_placements):
+    gained_placements = subtract_placements(new_placements, old.placements)
+    lost_placements = subtract_placements(old.placements, new_placements)
+    if subtract_placements(tuple(gained_placements), current_placements):
         raise conflict
-    moves = list(_pair_into_moves(gained_placements, lost_placements))
+    moves = list(pair_into_moves(gained_placements, lost_placements))
     for room, destination, times, _ in moves:
         is_refilled = room is None and any(
-            placement.times.overlaps(times) for placement in _subtract_placements(current_placements, new_placements)
+            placement.times.overlaps(times) for placement in subtract_placements(current_placements, new_placements)
         )
         if is_refilled or (destination is not None and times_in_room(current_placements, destination).overlaps(times)):
             raise conflict
     requirements = current.requirements if old.requirements == new.requirements else old.requirements
     target = current._replace(requirements=requirements, placements=apply_moves(current_placements, moves))
+    if booking.headcount > new.headcount:  # it has grown since, so its former rooms may be too small
+        times = union(move.times for move in moves) - period
+        if max(target.unseated_during(times), default=0) > max(current.unseated_during(times), default=0):
+            raise conflict
     return _Reversal(booking, target, moves)
 
 
@@ -320,27 +313,6 @@ def _check_capacity(corrected: Booking, current: Booking, moves: Iterable[Move])
             changes = [step.seq for step in current.timeline() if seats_of(step.before.requirements) != needed_seats]
             description = f"raised the enrollment of {current.name} to {needed_seats}"
             raise _conflict_error(corrected.seq, changes[-1], f"{description}; room {room.id} has {room.seats} seats")
-
-
-def _pair_into_moves(departures: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
-    """Yield the moves out of some placements and into others, as direct moves where their times coincide."""
-    unpaired_times = {placement.room: placement.times for placement in arriving}
-    for room, times, as_lab in departures:
-        remaining_times = times
-        for destination, _, serves_as_lab in arriving:
-            if serves_as_lab == as_lab and (common_times := remaining_times & unpaired_times[destination]):
-                yield Move(room, destination, common_times, as_lab)
-                remaining_times, unpaired_times[destination] = (
-                    remaining_times - common_times,
-                    unpaired_times[destination] - common_times,
-                )
-        if remaining_times:
-            yield Move(room, None, remaining_times, as_lab)
-    yield from (
-        Move(None, destination, unpaired_times[destination], as_lab)
-        for destination, _, as_lab in arriving
-        if unpaired_times[destination]
-    )
 
 
 def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> _ClosureScopes:

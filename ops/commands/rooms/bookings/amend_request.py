@@ -79,5 +79,8 @@ def _find_confirmed_booking(
     if confirmed:
         return confirmed[0]
     if bookings:
-        raise OperationError(f"cannot change {printable_text(bookings[-1].name)}: it has no allocation now", REFUSED)
+        remedy = "restore its meeting with --on DATE --restore" if bookings[-1].is_restorable else "request it again"
+        raise OperationError(
+            f"cannot change {printable_text(bookings[-1].name)}: it has no allocation now; {remedy}", REFUSED
+        )
     raise OperationError(f"no request has the transaction id {name}; aulario allocations lists the ids", REFUSED)

@@ -145,6 +145,13 @@ def test_shortage_is_refused_or_takes_what_is_free_and_is_filled_only_once():
     assert term.pending() == ()
 
 
+def test_rooms_of_other_faculties_are_never_chosen():
+    term = ExamTerm("A100 A90", [Room("theirs", "classroom", "A", 500, kept_for=((2, "Law"),))])
+    assert term.book("large", 200).code == "NOT_ENOUGH_ROOMS"
+    term.book("exam", 150)
+    assert term.close("A100").code == "NOT_FREE"
+
+
 def test_explanation_and_today_count_seats():
     term = ExamTerm("A300 A160 A100")
     for name, people in (("exam", 450), ("denied", 130), ("partial", 120)):

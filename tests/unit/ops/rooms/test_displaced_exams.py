@@ -1,0 +1,58 @@
+"""An exam that a closure displaced returns to its rooms only with enough seats."""
+
+import pytest
+
+from ops.web.mail.messages import draft_messages
+from tests.laws.campus import opened_campus, run_command
+from tests.laws.laws import MAIL
+from tests.laws.timetable import read_timetable
+
+
+@pytest.fixture
+def campus():
+    with opened_campus() as campus:
+        yield campus
+
+
+def change_room(*words):
+    outcome = run_command("room", *words, "--reason", "test")
+    assert outcome.status == 0, outcome
+
+
+def book(people):
+    options = "--seats", people, "--when", "2035-10-08 8-10", "--transaction-id", "exam", "--account", "ana@example.edu"
+    assert run_command("request", "Final", "--spread", "--faculty", 1, *options).status == 0
+
+
+def rooms(campus):
+    [meeting] = read_timetable(campus.history)
+    return " ".join(meeting.rooms)
+
+
+def test_returning_exam_gives_up_all_its_replacements(campus):
+    book(75)
+    change_room("close", "Large", "--move")
+    assert rooms(campus) == "Medium Small"
+    change_room("reopen", "Large", "--return")
+    assert rooms(campus) == "Large"
+
+
+@pytest.mark.parametrize(("people", "expected"), [(80, "Medium Small"), (85, "Large")])
+@pytest.mark.parametrize("way", ["reopen", "undo"])
+def test_exam_returns_from_one_room_to_two_unless_it_has_outgrown_them(campus, way, people, expected):
+    change_room("close", "Large")
+    book(75)
+    change_room("reopen", "Large")
+    change_room("close", "Medium", "--move")
+    closure = campus.history.seq
+    assert rooms(campus) == "Large"
+    run_command("change", "exam", "--seats", people)
+    run_command("room", way, *(("Medium", "--return") if way == "reopen" else (closure,)), "--reason", "test")
+    assert rooms(campus) == expected
+
+
+def test_lecturer_is_told_how_many_have_no_seat(campus):
+    book(130)
+    change_room("close", "Large", "--move", "--allow-unplaced")
+    drafts = draft_messages(campus.history, MAIL, campus.history.seq, campus.history.seq)
+    assert "50 people have no seat" in drafts["owner:ana@example.edu"].body
