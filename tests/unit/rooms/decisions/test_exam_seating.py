@@ -12,7 +12,7 @@ from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, Result, SetTermDates
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised
-from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.catalog import Catalog, OwningFaculty, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -146,7 +146,7 @@ def test_shortage_is_refused_or_takes_what_is_free_and_is_filled_only_once():
 
 
 def test_rooms_of_other_faculties_are_never_chosen():
-    term = ExamTerm("A100 A90", [Room("theirs", "classroom", "A", 500, kept_for=((2, "Law"),))])
+    term = ExamTerm("A100 A90", [Room("theirs", "classroom", "A", 500, kept_for=(OwningFaculty(2, "Law"),))])
     assert term.book("large", 200).code == "NOT_ENOUGH_ROOMS"
     term.book("exam", 150)
     assert term.close("A100").code == "NOT_FREE"
