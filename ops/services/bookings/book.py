@@ -54,15 +54,20 @@ class NewBooking:
     def __post_init__(self) -> None:
         for name in ("id", "program", "term"):
             require_name(name, getattr(self, name))
-        if self.spread:
-            if self.classrooms or self.labs or self.rooms:
-                raise InvalidInput("spread", "invalid_input.spread_with_rooms")
-            if not self.fields.seats:
-                raise InvalidInput("spread", "invalid_input.spread_without_seats")
-        elif not self.classrooms and not self.labs:
+        room_count = self.classrooms + self.labs
+        if self.spread and (error := find_spread_error(room_count + len(self.rooms), self.fields.seats)):
+            raise InvalidInput("spread", f"invalid_input.{error}")
+        if not (room_count or self.spread):
             raise InvalidInput("classrooms", "invalid_input.no_rooms")
         if self.fields.weeks and not self.fields.hours and self.fields.when is None:
             raise InvalidInput("weeks", "invalid_input.needs_times")
+
+
+def find_spread_error(room_count: int, seats: int | None) -> str | None:
+    """Return the name of the error message if a request with these numbers cannot be spread."""
+    if room_count:
+        return "spread_with_rooms"
+    return None if seats else "spread_without_seats"
 
 
 def plan_booking(

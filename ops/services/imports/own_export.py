@@ -132,7 +132,7 @@ def _fits_in_one_row(booking: Booking, namesakes: Sequence[Booking], list_name: 
 
 
 def _kind_of(booking: Booking) -> tuple[bool, bool]:
-    return booking.parameters.classrooms > 0, is_short_event(booking.requirements)
+    return booking.listed_room_counts[0] > 0, is_short_event(booking.requirements)
 
 
 def _request_for(booking: Booking, line: int) -> ImportedRequest:

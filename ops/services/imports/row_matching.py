@@ -36,6 +36,7 @@ class TermRequest(NamedTuple):
     result: str
     section: PlacedSection | None
     origin: Origin | None = None
+    headcount: int = 0
 
 
 class RowMatches(NamedTuple):
@@ -64,12 +65,13 @@ class TermRequests:
             request = TermRequest(
                 number=booking.number,
                 faculty_id=booking.faculty_id,
-                counts=(booking.parameters.classrooms, booking.parameters.labs),
+                counts=booking.listed_room_counts,
                 original=booking.at(0).requirements,
                 current=requirements,
                 result=booking.reported_state,
                 section=section and section.from_day(today),
                 origin=booking.origin,
+                headcount=booking.headcount,
             )
             names = (section_name(program, requirements.group) for program in (booking.sent_program, booking.program))
             for name in {*map(name_key, (*names, *booking.registered_names, *requirements.further_names))}:

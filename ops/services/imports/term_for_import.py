@@ -116,7 +116,7 @@ def _lists_without_origins(history: RequestHistory, term: str) -> set[tuple[int,
 
 def _booked_part(booking: Booking, origin: Origin) -> BookedPart:
     values = {
-        "rooms": origin.room_counts or (booking.parameters.classrooms, booking.parameters.labs),
+        "rooms": origin.room_counts or booking.listed_room_counts,
         "dates": origin.times._replace(hours=()),
         "needs": origin.needs,
         "seats": origin.seats,
@@ -170,12 +170,12 @@ def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: t
     for booking in history.bookings(denial.term.name, after=denial.number - 1):
         if (booking.faculty_id, booking.registered_names) != section:
             continue
-        own, parameters = booking.at(0).origin, booking.parameters
+        own = booking.at(0).origin
         if own is None or (booking.number != denial.number and attempts.isdisjoint(own.replaces)):
             continue
         if booking.reported_state == CONFIRMED or _release_or_dismissal_reason(booking) in _IMPORT_REASONS:
             return None
-        origin = own._replace(room_counts=own.room_counts or (parameters.classrooms, parameters.labs))
+        origin = own._replace(room_counts=own.room_counts or booking.listed_room_counts)
         attempts.add(booking.answered_seq)
     return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 

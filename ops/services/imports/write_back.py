@@ -22,7 +22,9 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.output_formats import escape_csv_field
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
+from projections.rooms.domain.placements import times_by_overlap_count
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import DENIED
 from projections.rooms.planning.preview import ImportedRequest
@@ -134,6 +136,8 @@ def _row_rooms_and_note(
 ) -> tuple[str, str]:
     """Return a row's rooms and note."""
     requirements = row.fit or ANY
+    if request is not None and request.headcount:  # no single room has to seat everyone
+        requirements = requirements._replace(seats=request.current.seats)
     is_unsatisfiable = (
         request is not None and request.result == DENIED and not rooms_suitable_for(requests.catalog, requirements)
     )
@@ -147,7 +151,8 @@ def _row_rooms_and_note(
         )
     if (section := request.section) is None:
         return "", translate(f"copy.results.{request.result}")
-    rooms = _usual_rooms(section, sum(request.counts))
+    rooms_at_once = len(times_by_overlap_count(placement.when.times for placement in section.placements))
+    rooms = _usual_rooms(section, max(sum(request.counts), rooms_at_once))
     notes = list(_describe_room_exceptions(section, rooms, translate))
     if requirements.hours != section.fit.hours or (
         requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
@@ -165,6 +170,9 @@ def _row_rooms_and_note(
     ):
         if 0 < room.seats < seats:
             notes.append(translate("copy.over_capacity", room=room.id, seats=room.seats, students=seats))
+    total = seats_in(requests.catalog, map(requests.catalog.ids.index, rooms))
+    if 0 < total < request.headcount:
+        notes.append(translate("copy.over_capacity", room=", ".join(rooms), seats=total, students=request.headcount))
     if section.fit.also:
         notes.append(translate("copy.cross_listed", names=", ".join(section.names)))
     return ROOM_SEPARATOR.join(rooms), "; ".join(dict.fromkeys(notes))

@@ -16,6 +16,7 @@ from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
 from ops.web.views.links import request_url, url_with_query
 from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import dated_span_text
@@ -103,6 +104,9 @@ def prefilled_form_url(booking: Booking) -> str:
         "menos": "1" if booking.parameters.partial else "",
     }
     requirements = booking.requirements
+    if not booking.room_count:
+        requirements = headcount_as_seats(requirements)
+        params |= {"salones": "", "laboratorios": "", "repartir": "1"}
     seats, needs, wishes, hours, group, weeks, *_ = requirements
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}

@@ -281,6 +281,11 @@ class Booking:
         return self.parameters.classrooms + self.parameters.labs
 
     @property
+    def listed_room_counts(self) -> tuple[int, int]:
+        """The classrooms and labs that its row in a list asks for. That is one classroom if it is spread."""
+        return (self.parameters.classrooms, self.parameters.labs) if self.room_count else (1, 0)
+
+    @property
     def headcount(self) -> int:
         """The number of people who are spread over the booking's rooms, or 0."""
         return self.requirements.headcount if uses_headcount(self.room_count) else 0

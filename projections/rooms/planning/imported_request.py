@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
-from projections.rooms.domain.requested_dates import is_single_date
+from projections.rooms.domain.meeting_times import is_weekly
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.planning.row_dates import is_short_event
 
 CALENDAR_DATES: Final = "calendar_dates"
 """In `ImportedRequest.stated` if the list gives dates instead of weeks."""
@@ -73,9 +74,10 @@ class ImportedRequest(NamedTuple):
 
     @property
     def can_be_spread(self) -> bool:
-        """Whether it asks for one classroom and has a size, and is for one date or succeeds a spread request."""
+        """Whether it asks for one classroom and has a size, and is for single dates or succeeds a spread request."""
         fit = self.fit or ANY
-        return self.room_counts == (1, 0) and fit.seats > 0 and (self.is_spread or is_single_date(fit))
+        is_dated = is_short_event(fit) and not is_weekly(fit.times)  # the rows of an exam's sittings are merged
+        return self.room_counts == (1, 0) and fit.seats > 0 and (self.is_spread or is_dated)
 
     def as_sent(self) -> ImportedRequest:
         """Return the request with the room counts and requirements that the servers receive."""

@@ -87,8 +87,11 @@ class ImportPreview:
         if options.in_order or options.ignore_order or not is_reordered:
             return self._run(wishes, term, options, planner, context)
         # Requests for several rooms are sent outside the plan, so they could take the room of an earlier row.
-        in_order = self._copy()._run(wishes, term, options._replace(in_order=True), planner, context)
+        unplanned = self._copy()
         planned_preview = self._run(wishes, term, options, planner, context)
+        if all(row.has_room for row in planned_preview.rows):
+            return planned_preview
+        in_order = unplanned._run(wishes, term, options._replace(in_order=True), planner, context)
         if all(
             row.has_room
             for row, ordered_row in zip(planned_preview.rows, in_order.rows, strict=True)

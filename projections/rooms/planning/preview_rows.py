@@ -123,7 +123,8 @@ class RowPreparer:
         if row.key != original.key:
             row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
         is_amended = comparison.amendment is not None or comparison.room_amendment is not None
-        result = self._dry_run.stored_result(original, outcome)
+        # The outcome of a spread booking has its headcount as seats, unlike the one that the servers answer from.
+        result = self._dry_run.stored_result(original, None if original.is_spread else outcome)
         has_other_room = not row.keeps_room and bool(row.room) and booking.origin.room not in ("", row.room)
         return PreviewRow(
             _with_dates(row, row.fit, self._term.calendar),

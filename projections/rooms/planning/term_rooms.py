@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from projections.rooms.decisions.corrections import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.headcount import uses_headcount
 from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import seats_during, spans_overlapping
@@ -51,6 +52,8 @@ def movable_allocations(state: WriteModel, term: Term, since: str = "") -> Seque
     """
     allocations, scope = [], date_scope(term.calendar, since)
     for key, outcome in state.confirmed_outcomes(term):
+        if uses_headcount(outcome.asked_classrooms + outcome.asked_labs):  # its next room must seat everyone too
+            outcome = outcome._replace(fit=outcome.fit._replace(seats=max(outcome.fit.seats, outcome.fit.headcount)))
         if scope.is_default:
             allocation = _allocation_from_today(term, key, outcome, scope.times)
         elif outcome.hours and len(outcome.positions) == 1 and key not in term.split:

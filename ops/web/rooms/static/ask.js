@@ -10,7 +10,7 @@ form?.elements.periodo.addEventListener?.("change", () => {
 });
 form?.addEventListener("change", async ({ target }) => {
   const isTime = ["cuando", "semanas"].includes(target.name);
-  if (!isTime && !["puestos", "necesita", "facultad", "desde", "hasta"].includes(target.name)) return;
+  if (!isTime && !["puestos", "repartir", "necesita", "facultad", "desde", "hasta"].includes(target.name)) return;
   const typed = [...new FormData(form)].filter(([name, value]) => value && name !== "entendido");
   const address = `/pedir?${new URLSearchParams(typed)}`;
   history.replaceState(null, "", address);

@@ -18,7 +18,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from ops.lists.tables.cells import split_labels
-from ops.services.bookings.book import NewBooking, plan_booking
+from ops.services.bookings.book import NewBooking, find_spread_error, plan_booking
 from ops.services.bookings.fields import BookingFields
 from ops.services.bookings.hold import plan_hold
 from ops.services.bookings.new_requests import apply_date_range
@@ -44,6 +44,7 @@ from ops.web.views.room_map import RoomMap, RoomMapBuilder, free_rooms_headline
 from ops.web.views.time_input import TimeInput, parse_times_input
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
 from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, parse_week_ranges, week_texts, weeks_in
 from projections.rooms.domain.requested_dates import resolve_dates
@@ -63,7 +64,7 @@ FIT: Final = ("puestos", "necesita", "prefiere")
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
-    "entendido", "tambien", "desde", "hasta", "detalles", "detalles_de", "repite",
+    "entendido", "tambien", "desde", "hasta", "detalles", "detalles_de", "repite", "repartir",
 )  # fmt: skip
 """`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
 repeated, `tambien` has the names of its cross-listed sections, separated by tabs, and `desde` and `hasta` its days.
@@ -99,7 +100,8 @@ def build_routes(
         # A copy of a lecturer's note would be visible to every faculty.
         if source is None or source.owner:
             return _parse_details_field(values)
-        return signed_in_user(request).reader.details_of(source)
+        details = signed_in_user(request).reader.details_of(source)
+        return details if source.room_count else headcount_as_seats(Requirements(details=details)).details
 
     def booking_from_form(request: Request, values: Mapping[str, str]) -> NewBooking | None:
         """Return None if the form has errors, or if the user has yet to see how its times were understood."""
@@ -238,7 +240,7 @@ def _filter_suitable_rooms(
 ) -> RoomMap:
     """Reduce a map to the rooms that the form's request could get, given its faculty, seats and features."""
     seats = int(values["puestos"] or 0) if _is_valid_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
-    requirements = Requirements(seats=seats, needs=tuple(split_labels(values["necesita"])))
+    requirements = Requirements(seats=0 if values["repartir"] else seats, needs=tuple(split_labels(values["necesita"])))
     faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
     catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
     rooms = suitable_rooms(catalog, catalog.rooms_open_to(faculty_id), requirements)
@@ -283,7 +285,12 @@ def _validate_form(values: Mapping[str, str]) -> Mapping[str, str | None]:
     for name in ("salones", "laboratorios", "puestos"):
         if not _is_valid_count(values[name], SEATS_MAX if name == "puestos" else ROOMS_PER_REQUEST_MAX):
             errors[name] = "ask.wrong.count"
-    if not any(errors.values()) and not int(values["salones"] or 0) + int(values["laboratorios"] or 0):
+    if any(errors.values()):
+        return errors
+    room_count = int(values["salones"] or 0) + int(values["laboratorios"] or 0)
+    if values["repartir"] and (error := find_spread_error(room_count, int(values["puestos"] or 0))):
+        errors["salones" if room_count else "puestos"] = f"ask.wrong.{error}"
+    if not (room_count or values["repartir"]):
         errors["salones"] = "ask.wrong.nothing"
     return errors
 
@@ -323,6 +330,7 @@ def _parse_booking(values: Mapping[str, str], time_input: TimeInput, details: Na
         classrooms=int(values["salones"] or 0),
         labs=int(values["laboratorios"] or 0),
         partial=bool(values["menos"]),
+        spread=bool(values["repartir"]),
         fields=fields,
         days=days,
     )

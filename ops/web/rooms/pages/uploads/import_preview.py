@@ -16,6 +16,7 @@ from ops.text.dates import requested_times_in_words
 from ops.text.diagnostics import SHOWN_LINES, diagnostic_in_words, diagnostics_in_words
 from ops.text.import_plans import (
     could_moves_help,
+    could_spreading_help,
     first_day_in_words,
     full_slots_in_words,
     outcome_in_words,
@@ -272,6 +273,7 @@ class ImportView:
             "first_day": first_day_in_words(preview, translate) if self._import_job.parsed_file.has_hours else "",
             "gain": sections_gained_by_ignoring_order(preview),
             "could_move": could_moves_help(preview),
+            "could_spread": could_spreading_help(preview),
             "slots": list(full_slots_in_words(preview, translate)),
             "moves": [
                 (

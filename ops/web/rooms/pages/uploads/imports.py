@@ -366,7 +366,9 @@ def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser
     if operator_principal(person) is None and any(name in fields for name in ("mover", "conserva", "sobrecupo")):
         raise HTTPException(403)
     if _has_boxes(fields, "planear"):
-        options = options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
+        options = options._replace(
+            ignore_order="sin_orden" in fields, move="mover" in fields, spread="repartir" in fields
+        )
     if _has_boxes(fields, "sobrecupo", "casillas"):
         options = options._replace(over_capacity=_ticked_rows(fields, "conserva"))
     if _has_boxes(fields, "conflictos", "faltantes"):

@@ -1,0 +1,35 @@
+"""Spreading an exam from the request form and from an import's preview. The classrooms have 48 and 120 seats."""
+
+from tests.web.client import Upload
+from tests.web.test_offers import SETTINGS as SETTINGS
+from tests.web.test_offers import term as term
+
+
+def test_form_spreads_a_request_and_repeats_it(browse, term):
+    page = browse(f"/pedir?periodo={term}&programa=Art&salones=2&puestos=200", language="en")
+    page.check("[name=repartir]")
+    page.submit()
+    assert "leave the numbers of classrooms and labs empty" in page.text("main")
+    page.fill("#salones", "")
+    page.fill("#puestos", "")
+    page.submit()
+    assert "Enter the total number of people." in page.text("main")
+    page.fill("#puestos", "200")
+    page.submit()
+    page.click(page.find("main a[href*='puestos=200']"))
+    page.fill("#puestos", "150")
+    page.submit()
+    assert "/solicitudes/" in page.url
+    assert f"{term}-1" in page.text("main") and f"{term}-2" in page.text("main")
+
+
+def test_preview_offers_to_spread_an_exam_without_a_room(site, browse, term):
+    page = browse(f"/pedir/lista?periodo={term}", language="en")
+    rows = b"Faculty,Course,Students,Date,Time\n1,Art,150,2026-10-20,9:00-11:00\n"
+    page.upload("#archivo", Upload("exams.csv", rows))
+    page.submit()
+    page.check("[name=repartir]")
+    page.click(page.find("[name=planear]"))
+    assert "The section gets a room" in page.text("main")
+    page.submit()
+    assert f"{term}-1 {term}-2" in site.run("allocations", "--term", term, "-o", "csv")
