@@ -43,6 +43,10 @@ def rooms_for_headcount(
     suitable = available_rooms(catalog, free, fit._replace(seats=max(fit.seats, 1))) & (-1 if labs else ~lab_mask)
     of_own_kind = suitable & lab_mask if labs and not classrooms else suitable
     preferred = of_own_kind & rooms_suitable_for(catalog, Requirements(needs=fit.wishes))
+    if not labs and (large_enough := preferred & rooms_suitable_for(catalog, Requirements(seats=people))):
+        # Most groups fit in one room. Only the smallest such rooms matter, and sorting a large catalog is slow.
+        suitable = next(filter(None, (large_enough & ~rooms for rooms in (*catalog_index(catalog).with_seats, 0))))
+        preferred = of_own_kind = suitable
     positions = {catalog.rooms[position]: position for position in (*positions_in(suitable), *kept)}
     kept_rooms, kept_space = [catalog.rooms[position] for position in kept], catalog.mask(kept)
     for mask in dict.fromkeys((preferred, of_own_kind, suitable)):
