@@ -62,8 +62,8 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]
         rooms = [only_from] if only_from in rooms else rooms
         changes[amendment] = [Change(*request.key, old, room) for old in rooms if old != room]
         if request.is_spread:  # the named room seats everyone, so it replaces all the others
-            moved = [] if room in rooms else changes[amendment][:1]
-            changes[amendment] = [each if each in moved else each._replace(to="") for each in changes[amendment]]
+            replaced = [] if room in rooms else changes[amendment][:1]
+            changes[amendment] = [each if each in replaced else each._replace(to="") for each in changes[amendment]]
         if (changes[amendment] or amendment.origin) and is_suitable(
             room, request._replace(fit=booking.requirements).as_listed(), term
         ):

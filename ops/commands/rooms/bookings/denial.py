@@ -12,6 +12,7 @@ from ops.commands.terminal.wrapping import terminal_width
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
 from ops.text.formatting import format_count, printable_text
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.queries.explanations import build_explanation
 
 
@@ -19,7 +20,7 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
     """Return the lines that follow a denial. The free rooms are counted only if a log on this machine has the event."""
     transaction_id = denial.transaction_id
     denied_seq = None if denial.receipt is None else denial.receipt.seq
-    requested_line = f"requested    {_format_room_counts(request.classrooms, request.labs, request.labs > 0)}"
+    requested_line = f"requested    {_format_request(request.classrooms, request.labs, request.fit)}"
     reason = None
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
     with suppress(KeyboardInterrupt):
@@ -32,16 +33,24 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
         command = pasteable_command("explain", [transaction_id])
         return requested_line, printable_text(f"details      on a server, run: {command}")
     # A retry gets the original result whatever its arguments, so the requested numbers come from the log too.
-    has_labs = reason.asked_labs > 0
+    free = _format_room_counts(reason.free_classrooms, reason.free_labs, reason.asked_labs > 0)
+    if not (reason.asked_classrooms or reason.asked_labs):
+        free = f"{format_count(reason.seats, 'seat')} in classrooms"
     qualifier = "" if reason.fit is None else " that meet the requirements"
     command = pasteable_command(
         "explain", [transaction_id if terminal_width() is None else short_id], cluster.cluster_flag
     )
     return (
-        f"requested    {_format_room_counts(reason.asked_classrooms, reason.asked_labs, has_labs)}",
-        f"free         {_format_room_counts(reason.free_classrooms, reason.free_labs, has_labs)}{qualifier}",
+        f"requested    {_format_request(reason.asked_classrooms, reason.asked_labs, reason.fit)}",
+        f"free         {free}{qualifier}",
         printable_text(f"details      {command}"),
     )
+
+
+def _format_request(classrooms: int, labs: int, fit: Requirements | None) -> str:
+    if fit and not (classrooms or labs):
+        return f"{format_count(fit.headcount, 'seat')} in total"
+    return _format_room_counts(classrooms, labs, labs > 0)
 
 
 def _format_room_counts(classrooms: int, labs: int, shows_labs: bool) -> str:
