@@ -38,6 +38,11 @@ def test_preview_offers_to_spread_an_exam_without_a_room(site, browse, term):
     page.submit()
     assert f"{term}-1 {term}-2" in site.run("allocations", "--term", term, "-o", "csv")
 
+    page.goto(f"/pedir/lista?periodo={term}")
+    page.upload("#archivo", Upload("timetable.csv", page.get(f"/aulas/semana.csv?periodo={term}").content))
+    page.submit()
+    assert all(count in page.text("main") for count in ("0 new", "1 unchanged", "0 unclear"))
+
 
 def test_room_that_is_kept_over_capacity_is_the_only_room(site, browse, term):
     page = browse(f"/pedir/lista?periodo={term}", language="en")
@@ -45,7 +50,6 @@ def test_room_that_is_kept_over_capacity_is_the_only_room(site, browse, term):
     page.upload("#archivo", Upload("exams.csv", rows.encode()))
     page.submit()
     page.check("[name=repartir]")
-    page.click(page.find("[name=planear]"))
     page.check("[name=conserva]")
     page.submit()  # a new tick is previewed first
     page.submit()
