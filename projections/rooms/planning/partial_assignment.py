@@ -52,9 +52,9 @@ class Assignment:
 
     def unmoved_allocations(self) -> int:
         """Return the existing allocations that are in their own rooms."""
-        return sum(
-            1 << section for section, home_room in self.problem.homes.items() if self.rooms[section] == home_room
-        )
+        homes, rooms = self.problem.homes, self.rooms
+        allocations = (1 << len(rooms)) - (1 << len(rooms) - len(homes))  # they follow the new sections
+        return allocations - sum(1 << section for section, home_room in homes.items() if rooms[section] != home_room)
 
     def put(self, section: int, room: int) -> None:
         """Give a section a free room, or NO_ROOM."""
