@@ -188,6 +188,7 @@ class BulkSubmission:
         changes nothing, or if that needs an activation or a key. Raise like `send`.
         """
         faculty_ids = {request.faculty_id for request in self.unresolved_requests} | set(self.preview.changed_faculties)
+        faculty_ids = faculty_ids or {move.change.faculty_id for move in self._moves}
         if self.import_id or not faculty_ids or not self._sender.config.logged.is_active:
             return 0
         self._require_keys()
@@ -257,7 +258,7 @@ class BulkSubmission:
                 break
             if self._moves and not self._should_halt:
                 self._apply_moves(stops_on_signals)
-        self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved_requests)
+        self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved_requests or self._moves)
 
     def _require_keys(self) -> None:
         """Raise KeysError before anything changes if a key is missing."""

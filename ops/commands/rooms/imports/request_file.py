@@ -166,7 +166,8 @@ def import_request_file(
         raise OperationError(f"{file}: {limit}; nothing was sent", REFUSED)
     if options.is_dry_run and preview is not None:
         _end_dry_run(parsed_file, preview, output)
-    if preview is None or preview.rows_to_send or preview.changed_faculties or parsed_file.answers_to_save:
+    has_effect = preview is None or preview.rows_to_send or preview.changed_faculties or preview.moves
+    if has_effect or parsed_file.answers_to_save:
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
         description = _describe_what_will_be_sent(parsed_file, preview, term)

@@ -118,7 +118,7 @@ class ImportView:
             "plan": self._plan_template_context(preview) if preview and not job.submission else None,
             "pending": pending,
             "withdrawn": withdrawn,
-            "has_effect": bool(pending or withdrawn or parsed_file.answers_to_save),
+            "has_effect": bool(pending or withdrawn or (preview and preview.moves) or parsed_file.answers_to_save),
             "has_choices": any(row.choice is not None for row in changed_rows),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "offers_release": job.options.releases_missing or report.would_releasing_matter,
