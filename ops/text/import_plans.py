@@ -69,11 +69,15 @@ def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
 
 def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:
     """Yield sentences on how good the plan is: whether it is optimal, and how it compares with file order."""
+    if preview.crowded_count:
+        yield translate("plan.crowded", count=preview.crowded_count)
     plan = preview.plan
     if plan is None:
         if preview.is_plan_dropped:
             yield translate("plan.dropped")
         return
+    if plan.timed_out and (preview.crowded_count or not plan.is_optimal):
+        yield translate("plan.timed_out")
     if all(preview.rows[index].is_known for index in preview.sections) and not preview.moves_refused:
         return  # it only tried earlier denials again
     if preview.moves_refused is not None:
@@ -84,8 +88,6 @@ def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iter
         yield from _optimality_in_words(preview, plan, translate)
     if plan.assigned_count > plan.assigned_in_order and not preview.first:
         yield translate("plan.gain", count=plan.assigned_count - plan.assigned_in_order)
-    if plan.timed_out and not plan.is_optimal:
-        yield translate("plan.timed_out")
 
 
 def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translations) -> Iterator[str]:
@@ -118,9 +120,10 @@ def could_spreading_help(preview: ListPreview) -> bool:
 
 
 def could_moves_help(preview: ListPreview) -> bool:
-    """Return whether a section lacks a room although it fits one, and existing allocations could be moved."""
+    """Return whether a section lacks seats, or a room although it fits one, and existing allocations could be moved."""
     causes = {shortage.cause for shortage in preview.unassigned_reasons.values()} - {Cause.NO_SUITABLE_ROOM}
-    return preview.may_move and not preview.options.move and bool(causes)
+    is_crowded = any(row.too_small and row.times for row in preview.rows) and not preview.is_term_over
+    return not preview.options.move and (is_crowded or (preview.may_move and bool(causes)))
 
 
 def full_slots_in_words(preview: ListPreview, translate: Translations) -> Iterator[FullSlotText]:

@@ -248,3 +248,17 @@ def test_no_other_time_is_sought_for_a_class_that_fits_in_no_room(import_list, o
     searching_processes()
     assert "Health" in open_denial().text("h1")
     assert searching_processes() == []
+
+
+def test_import_offers_moves_for_crowded_classes_and_counts_the_rest(import_list, browse, term):
+    rows = "Faculty,Course,Students,Hours\n1,Art,{0},Tu 10-12\n1,Law,{1},Tu 10-12\n1,Zoo,{2},We 10-12\n"
+    import_list(rows.format(40, 100, 100), code=0)
+    import_list(rows.format(100, 40, 130), code=0)
+    page = browse(f"/pedir/lista?periodo={term}", language="en")
+    page.upload("#archivo", Upload("list.csv", rows.format(100, 40, 130).encode()))
+    page.submit()
+    page.check("[name=mover]")
+    page.click(page.find("[name=planear]"))
+    assert "One section of the term remains over capacity." in page.text("main")
+    page.submit()
+    assert "2 allocations were moved." in page.text("main")

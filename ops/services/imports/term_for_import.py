@@ -22,6 +22,7 @@ from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
@@ -199,7 +200,13 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
             moved.add(booking.answered_seq)
     denials = {history.booking(row).number for row in open_denials(history, term)}
     continuable = continuable_imports(history, term, current_moment())
-    return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone, continuable)
+    over_capacity = {
+        (booking.faculty_id, booking.transaction_id, room)
+        for booking in history.bookings(term, (CONFIRMED,))
+        if booking.parameters.policy == OVER_CAPACITY
+        for room in booking.proposed_room_ids
+    }
+    return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone, continuable, over_capacity)
 
 
 def _is_move_by_hand(step: BookingStep) -> bool:

@@ -92,6 +92,10 @@ class BookingChanges:
         self._add_effects()
         return _with_steps(self._preview, self._steps)
 
+    def awaited_rooms(self) -> dict[tuple[int, str], str]:
+        """Return the named rooms that `apply` found taken, by booking, except those that it reported as conflicts."""
+        return {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
+
     def _by_sender(self, indexes: Iterable[int]) -> Iterable[list[int]]:
         """Group the rows that one correction may change."""
         groups = defaultdict[int | None, list[int]](list)

@@ -26,8 +26,10 @@ ATTEMPTS_MAX: Final = 5_000
 FREE_ROOMS_TRIED: Final = 2
 
 
-def assign_by_ejection_chains(assignment: Assignment, order: Sequence[int], goes_on: Callable[[int], bool]) -> None:
-    """Try a chain for each unassigned section in `order`. No section loses its room.
+def assign_by_ejection_chains(
+    assignment: Assignment, order: Sequence[int], goes_on: Callable[[int], bool], pinned: int = 0
+) -> None:
+    """Try a chain for each unassigned section in `order`. No section loses its room, and the `pinned` ones stay.
 
     `goes_on` is called with the number of new sections that have a room; false ends the search.
     """
@@ -39,15 +41,15 @@ def assign_by_ejection_chains(assignment: Assignment, order: Sequence[int], goes
         ):
             continue
         unmoved_sections = assignment.unmoved_allocations()
-        moves_left = CHANGES_MAX - (
-            len(problem.homes) - unmoved_sections.bit_count()
-        )  # all moves must fit into one correction
+        # All moves must fit into one correction.
+        moves_left = CHANGES_MAX - (len(problem.homes) - unmoved_sections.bit_count())
         for moves in range(min(MOVES_MAX, moves_left) + 1):
             if not goes_on(placeable_count - assignment.unassigned.bit_count()):
                 return
             chain = _Chain(assignment, unmoved_sections)
             if any(
-                chain.place([section], 0, moves, displaced_count) for displaced_count in range(moves, DISPLACED_MAX + 1)
+                chain.place([section], pinned, moves, displaced_count)
+                for displaced_count in range(moves, DISPLACED_MAX + 1)
             ):
                 assignment.commit()
                 break

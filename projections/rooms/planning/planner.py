@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cache, cached_property, partial
 
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.planning.crowded_classes import move_to_named_rooms, seat_crowded_classes
 from projections.rooms.planning.ejection_chains import assign_by_ejection_chains
 from projections.rooms.planning.lower_bound import unassignable_sections, unassigned_lower_bound
 from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment
@@ -24,6 +25,8 @@ from projections.rooms.state.write_model import WriteModel
 
 __all__ = ["Cause", "FullSlot", "Move", "OtherTime", "Phase", "Plan", "Progress", "Section", "Unassigned", "plan_rooms"]
 
+_NamedRooms = Mapping[int | tuple[int, str], str]
+
 
 def plan_rooms(
     state: WriteModel,
@@ -35,6 +38,8 @@ def plan_rooms(
     since: str = "",
     out_of_time: Callable[[], bool] = lambda: False,
     progress: Progress = lambda _phase, _assigned_count: None,
+    over_capacity: Collection[tuple[int, str, str]] = (),
+    named_rooms: _NamedRooms | None = None,
 ) -> Plan:
     """Assign rooms to as many of the sections as possible.
 
@@ -46,17 +51,21 @@ def plan_rooms(
       earlier sections are added first. `ignore_order` lifts that constraint.
     - With `move`, existing allocations may change rooms so that more sections fit. None of them loses its room.
       In a running term, only their meetings from the day `since` on move.
+    - `move` also finds larger rooms for classes that lack seats, except for bookings with a headcount and those in
+      `over_capacity` (faculty id, transaction id, room). If moves free one of the `named_rooms`, it goes to its section
+      (by index) or allocation (by faculty id and transaction id).
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
     allocations, reporter = movable_allocations(state, term, since), _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, assigned_ignoring_order = planner.search()
+    is_crowded = any(0 < term.catalog.rooms[each.room].seats < each.section.fit.seats for each in allocations)
+    if assignment.problem.homes or (move and is_crowded):
+        assignment = planner.finish_moves(assignment, over_capacity, named_rooms or {})
+    else:
+        has_time = partial(reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
+        improve_assignment(assignment, allocations, has_time)
     problem, assigned_count = assignment.problem, _assigned_count(assignment)
-    improve_assignment(
-        assignment,
-        () if problem.homes else allocations,
-        partial(reporter.report_and_check_time, Phase.IMPROVE, assigned_count),
-    )
 
     ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     moves = [
@@ -76,7 +85,7 @@ def plan_rooms(
         moves=moves,
         upper_bound=assigned_count + assignment.unassigned.bit_count() - unassigned_bound,
         assigned_in_order=planner.served_in_order.bit_count(),
-        assigned_ignoring_order=assigned_ignoring_order,
+        assigned_ignoring_order=max(assigned_ignoring_order, assigned_count),
         full_slots=slots,
         unassigned=_explain_unassigned(term, allocations, assignment, slots),
         timed_out=reporter.timed_out,
@@ -154,6 +163,27 @@ class _Planner:
             self._improve_by_moving(unordered, ignores_order=True), ordered_assignment, key=_assigned_count
         )
         return best_assignment if self._ignore_order else ordered_assignment, _assigned_count(best_assignment)
+
+    def finish_moves(
+        self, assignment: Assignment, over_capacity: Collection[tuple[int, str, str]], named_rooms: _NamedRooms
+    ) -> Assignment:
+        """Improve the rooms and seat crowded classes, until planning again would move nothing. See `plan_rooms`."""
+        problem, ids = self._build_problem_with_moves, self._term.catalog.ids
+        assignment = Assignment(problem, (problem.homes | dict(enumerate(assignment.rooms))).items())
+        pinned, names = 0, {index: named_rooms.get(index) for index in self._list_order}
+        for index, (section, transaction_id, room, *_) in enumerate(self._movable_allocations, len(self._sections)):
+            names[index] = named_rooms.get((section.faculty_id, transaction_id))
+            if section.fit.headcount or (section.faculty_id, transaction_id, ids[room]) in over_capacity:
+                pinned |= 1 << index
+        targets = {index: problem.numbers[ids.index(name)] for index, name in names.items() if name and name in ids}
+        order = self._largest_first_order if self._ignore_order else self._list_order
+        has_time = partial(self._reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
+        while True:
+            improve_assignment(assignment, (), has_time)
+            move_to_named_rooms(assignment, targets)
+            if not seat_crowded_classes(assignment, pinned, has_time):
+                return assignment
+            assign_by_ejection_chains(assignment, order, lambda _: has_time())  # new sections may fit the vacated rooms
 
     def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
         """Return the callback for a search. What the other mode's search assigns is not reported as progress."""

@@ -146,9 +146,11 @@ class ImportPreview:
             dry_run.release(booking.transaction_id, booking.faculty_id)
         row_count = len(rows)
         rows += [preparer.prepare(index, row) for index, row in enumerate(comparison.remainders, row_count)]
-        preview = BookingChanges(dry_run, term, preview, rows, comparison).apply(context.follows_steps)
+        changes = BookingChanges(dry_run, term, preview, rows, comparison)
+        preview = changes.apply(context.follows_steps)
         preview = preview._replace(missing_members=list(preparer.describe_missing_members(comparison, rows)))
         del rows[row_count:]
+        self._awaited_rooms, self._over_capacity = changes.awaited_rooms(), context.history.over_capacity
         preview = self._decide_rows(preview, rows, term, planner)
         for index, stored_row in preparer.retried.items():
             if stored_row.result.status == rows[index].result.status:  # the log need not repeat a denial every night
@@ -159,7 +161,7 @@ class ImportPreview:
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])
-        return preview
+        return preview._replace(crowded_count=self._count_crowded(open_term) if options.move else 0)
 
     def _keep_rooms(
         self, rows: list[PreviewRow], indexes: Iterable[int], term: str, over_capacity: Set[int]
@@ -187,7 +189,7 @@ class ImportPreview:
         return sorted(kept_indexes, key=lambda index: rows[index].wish.faculty_id)
 
     def _decide_rows(self, preview: ListPreview, rows: list[PreviewRow], term: str, planner: _Planner) -> ListPreview:
-        """Set the result of each row that will be sent, with a plan if there are new sections to plan."""
+        """Set the result of each row that will be sent, with a plan if there are new sections or classes to seat."""
         options = preview.options
         changed_indexes = {index for index, row in enumerate(rows) if row.former and options.replaces is not False}
         sent_indexes = [index for index, row in enumerate(rows) if not row.is_refused]
@@ -202,7 +204,8 @@ class ImportPreview:
             request = rows[index].wish
             if _is_plannable_section(request) and _has_meetings(request.fit or ANY, preview.calendar):
                 section_indexes.append(index)
-        if not section_indexes:
+        may_seat = options.move and not options.in_order
+        if not (section_indexes or (may_seat and self._count_crowded(self._dry_run.term(term)))):
             self._reserve_rows(rows, (*sent_indexes, *preview.last), term)
             return preview._replace(first=[*kept_indexes, *sent_indexes])
         preview = preview._replace(
@@ -258,10 +261,11 @@ class ImportPreview:
         for index, row in enumerate(rows):
             request, result = row.wish, row.result
             program = request.faculty_id, self._dry_run.program_id(request.faculty_id, request.program)
-            own_room_count = rooms_by_transaction.get((request.faculty_id, request_id_of(request.transaction_id)), 0)
+            key = request.faculty_id, request_id_of(request.transaction_id)
+            own_room_count = rooms_by_transaction.get(key, 0)
             # A room is too small only after a correction, or if a row without meeting times has grown.
             may_be_too_small = result.now or (row.is_known and not (request.fit or ANY).hours)
-            too_small = self._rooms_too_small(request, term) if may_be_too_small else ()
+            too_small = self._rooms_too_small(key, term, request.fit) if may_be_too_small else ()
             outcome = self._dry_run.outcome(request) if result.now is not None else None
             had = rooms_by_program[program] - own_room_count
             if had or too_small or outcome:
@@ -269,15 +273,19 @@ class ImportPreview:
             if result.status == ACCEPTED and not row.is_known and not row.is_amended:
                 rooms_by_program[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
 
-    def _rooms_too_small(self, request: ImportedRequest, term: Term) -> Sequence[str]:
+    def _count_crowded(self, term: Term) -> int:
+        outcomes, rooms = self._dry_run.state.confirmed_outcomes(term), term.catalog.rooms
+        keys = (key for key, each in outcomes if any(rooms[room].seats < each.fit.seats for room in each.positions))
+        return sum(bool(self._rooms_too_small(key, term)) for key in keys)
+
+    def _rooms_too_small(self, key: TransactionKey, term: Term, listed: Requirements | None = None) -> Sequence[str]:
         """Return the rooms that are too small for the current enrollment on the dates when the request has them."""
-        outcome = self._dry_run.outcome(request)
+        outcome = self._dry_run.state.find_outcome(*key)
         if outcome is None or outcome.ending != CONFIRMED or outcome.released_seq:
             return []
-        key = request.faculty_id, request_id_of(request.transaction_id)
         requirements, placements = self._dry_run.state.placements(key)
-        if not requirements.hours and request.fit is not None and outcome.now is None:
-            requirements = request.fit
+        if not requirements.hours and listed is not None and outcome.now is None:
+            requirements = listed
         rooms, remaining = term.catalog.rooms, date_scope(term.calendar, self._dry_run.since).times
         if not (outcome.asked_classrooms or outcome.asked_labs):
             meetings = requested_times(term.calendar, requirements.times) & remaining
@@ -310,6 +318,7 @@ class ImportPreview:
     def _plan(self, preview: ListPreview, term: str, planner: _Planner) -> ListPreview:
         """Add a plan for the preview's sections, and apply its moves. If they are refused, plan without moves."""
         state, open_term = self._dry_run.state, self._dry_run.term(term)
+        requests = [preview.rows[index].wish for index in preview.sections]
         sections = [
             Section(
                 request.faculty_id,
@@ -318,8 +327,11 @@ class ImportPreview:
                 (request.fit or ANY)._replace(details=(), origin=(), accounts=(), assignments=()),
                 bool(request.labs),
             )
-            for request in (preview.rows[index].wish for index in preview.sections)
+            for request in requests
         ]
+        named = {index: request.room for index, request in enumerate(requests) if request.keeps_room}
+        kept = {(*row.wish.key, row.wish.room) for row in preview.rows if row.is_over_capacity}
+        planner = partial(planner, named_rooms=named | self._awaited_rooms, over_capacity={*kept, *self._over_capacity})
         is_moving = preview.options.move and not preview.is_term_over
         plan = planner(state, open_term, sections, move=is_moving, since=self._dry_run.since)
         moves = []

@@ -161,7 +161,11 @@ class UnlistedMember(NamedTuple):
 
 
 @added_fields(
-    "missing", "unlisted", "unclear", "seq", later=[("room_changes",), ("continuable",), ("steps", "missing_members")]
+    "missing",
+    "unlisted",
+    "unclear",
+    "seq",
+    later=[("room_changes",), ("continuable",), ("steps", "missing_members"), ("crowded_count",)],
 )
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
@@ -185,6 +189,7 @@ class ListPreview(NamedTuple):
     continuable: The imports that sending it may continue; see `ImportHistory`.
     steps: The amendments, replacements and room changes in order. One may free a room for another.
     missing_members: The sections that have left cross-listed classes.
+    crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
     """
 
     rows: Sequence[PreviewRow]
@@ -209,6 +214,7 @@ class ListPreview(NamedTuple):
     continuable: Mapping[str, str] = {}
     steps: Sequence[CorrectPlacements | ReplacementStep] = ()
     missing_members: Sequence[UnlistedMember] = ()
+    crowded_count: int = 0
 
     @property
     def is_term_over(self) -> bool:

@@ -178,6 +178,7 @@ class _Exchanges:
 
     def _rooms_by_cost(self, section: int, room_mask: int) -> Iterator[int]:
         """Yield the rooms in `room_mask` that are candidates of the section, cheapest first."""
+        room_mask &= self._problem.candidates[section]  # a class must not return to a room that it has outgrown
         home_room = self._problem.homes.get(section)
         if home_room is not None and room_mask >> home_room & 1:
             yield home_room

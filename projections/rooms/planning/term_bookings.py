@@ -25,7 +25,7 @@ Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.outcomes_in`, which is too slow to repeat for a large term."""
 
 
-@added_fields("moved", "undone", later=[("continuable",)])
+@added_fields("moved", "undone", later=[("continuable",), ("over_capacity",)])
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -37,6 +37,7 @@ class ImportHistory(NamedTuple):
     - `moved`: someone gave them another room, for some or all meetings
     - `undone`: the undo of an import withdrew or dismissed them, so they replace no earlier request
     - `continuable`: the id of each import that its list would continue if it were sent again, by the list's digest
+    - `over_capacity`: the faculty id, transaction id and room of each booking that was knowingly given too few seats
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -46,6 +47,7 @@ class ImportHistory(NamedTuple):
     moved: Collection[int] = frozenset()
     undone: Collection[int] = frozenset()
     continuable: Mapping[str, str] = {}
+    over_capacity: Collection[tuple[int, str, str]] = frozenset()
 
 
 class SupersededAllocation(NamedTuple):

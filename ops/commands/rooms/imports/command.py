@@ -57,7 +57,7 @@ from ops.text.output_formats import JSON, TABLE
 @click.option("--spread", is_flag=True, help="Give new rows for one date as many classrooms as they need.")
 @click.option("--in-order", is_flag=True, help="Assign rooms row by row, without a plan.")
 @click.option("--ignore-order", is_flag=True, help="Give earlier rows no priority, if more then fit.")
-@click.option("--move", is_flag=True, help="Move existing allocations if more sections then fit.")
+@click.option("--move", is_flag=True, help="Move existing allocations for sections that lack a room or seats.")
 @click.option("--add-faculties", is_flag=True, help="Create the faculties that the cluster lacks.")
 @click.option(
     "--add-faculty",

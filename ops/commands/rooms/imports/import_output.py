@@ -157,7 +157,8 @@ def print_room_plan(report: ImportReport, preview: ListPreview) -> None:
     if could_spreading_help(preview):
         echo("--spread may assign more by giving rows for one date, such as exams, several classrooms.")
     if could_moves_help(preview):
-        echo("--move may assign more by moving existing allocations to other rooms.")
+        benefit = "assign more" if preview.unassigned_reasons else "seat the sections that are over capacity"
+        echo(f"--move may {benefit} by moving existing allocations to other rooms.")
     print_moves(preview)
     slots, unplaced = list(full_slots_in_words(preview, translate)), report.results_by_kind[RowKind.UNPLACED]
     _print_full_slots(slots)
