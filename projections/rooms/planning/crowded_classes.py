@@ -9,7 +9,7 @@ from projections.rooms.planning.ejection_chains import assign_by_ejection_chains
 from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment
 
 
-def seat_crowded_classes(assignment: Assignment, pinned: int, has_time: Callable[[], bool]) -> bool:
+def seat_crowded_classes(assignment: Assignment, pinned: int, moves_max: int, has_time: Callable[[], bool]) -> bool:
     """Try a chain for each allocation that lacks seats, worst first, and return whether any succeeded.
 
     The `pinned` allocations stay. A class that has left a room with too few seats loses it as a candidate.
@@ -26,7 +26,7 @@ def seat_crowded_classes(assignment: Assignment, pinned: int, has_time: Callable
         if assignment.rooms[section] != home:
             continue
         assignment.put(section, NO_ROOM)
-        assign_by_ejection_chains(assignment, [section], lambda _: has_time(), pinned)
+        assign_by_ejection_chains(assignment, [section], lambda _: has_time(), pinned, moves_max)
         if assignment.rooms[section] == NO_ROOM:
             problem.candidates[section] |= 1 << home
             assignment.put(section, home)

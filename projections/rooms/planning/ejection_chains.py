@@ -27,7 +27,11 @@ FREE_ROOMS_TRIED: Final = 2
 
 
 def assign_by_ejection_chains(
-    assignment: Assignment, order: Sequence[int], goes_on: Callable[[int], bool], pinned: int = 0
+    assignment: Assignment,
+    order: Sequence[int],
+    goes_on: Callable[[int], bool],
+    pinned: int = 0,
+    moves_max: int = MOVES_MAX,
 ) -> None:
     """Try a chain for each unassigned section in `order`. No section loses its room, and the `pinned` ones stay.
 
@@ -43,13 +47,13 @@ def assign_by_ejection_chains(
         unmoved_sections = assignment.unmoved_allocations()
         # All moves must fit into one correction.
         moves_left = CHANGES_MAX - (len(problem.homes) - unmoved_sections.bit_count())
-        for moves in range(min(MOVES_MAX, moves_left) + 1):
+        for moves in range(min(moves_max, moves_left) + 1):
             if not goes_on(placeable_count - assignment.unassigned.bit_count()):
                 return
             chain = _Chain(assignment, unmoved_sections)
             if any(
                 chain.place([section], pinned, moves, displaced_count)
-                for displaced_count in range(moves, DISPLACED_MAX + 1)
+                for displaced_count in range(moves, DISPLACED_MAX - (MOVES_MAX - moves_max) + 1)
             ):
                 assignment.commit()
                 break

@@ -10,7 +10,7 @@ from projections.rooms.domain.requested_dates import is_single_date, week_number
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.planning.crowded_classes import move_to_named_rooms, seat_crowded_classes
-from projections.rooms.planning.ejection_chains import assign_by_ejection_chains
+from projections.rooms.planning.ejection_chains import MOVES_MAX, assign_by_ejection_chains
 from projections.rooms.planning.lower_bound import unassignable_sections, unassigned_lower_bound
 from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment
 from projections.rooms.planning.plan_types import Cause, FullSlot, Move, Phase, Plan, Progress, Section, Unassigned
@@ -178,12 +178,15 @@ class _Planner:
         targets = {index: problem.numbers[ids.index(name)] for index, name in names.items() if name and name in ids}
         order = self._largest_first_order if self._ignore_order else self._list_order
         has_time = partial(self._reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
+        # A long chain that fails is slow, so every class first gets its chance at a short one.
+        has_gained = sum(seat_crowded_classes(assignment, pinned, moves, has_time) for moves in range(1, MOVES_MAX)) > 0
         while True:
+            if has_gained:  # new sections may fit the vacated rooms
+                assign_by_ejection_chains(assignment, order, lambda _: has_time())
             improve_assignment(assignment, (), has_time)
             move_to_named_rooms(assignment, targets)
-            if not seat_crowded_classes(assignment, pinned, has_time):
+            if not (has_gained := seat_crowded_classes(assignment, pinned, MOVES_MAX, has_time)):
                 return assignment
-            assign_by_ejection_chains(assignment, order, lambda _: has_time())  # new sections may fit the vacated rooms
 
     def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
         """Return the callback for a search. What the other mode's search assigns is not reported as progress."""
