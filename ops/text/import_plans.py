@@ -32,11 +32,15 @@ def section_name(program: str, requirements: Requirements | None) -> str:
 
 
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
-    """Say how many of the list's sections get a room."""
+    """Say how many of the list's sections get a room, and how many only keep one because their change is refused."""
     total = len(preview.rows)
-    if preview.assigned_count == total:
-        return translate("plan.all_assigned", count=total)
-    return translate("plan.assigned", count=preview.assigned_count, total=total)
+    refused_count = sum(row.is_refused and row.has_room for row in preview.rows)
+    sentences = []
+    if preview.assigned_count < total:
+        sentences.append(translate("plan.assigned", count=preview.assigned_count, total=total))
+    if refused_count:
+        sentences.append(translate("plan.refused_changes", count=refused_count))
+    return " ".join(sentences) or translate("plan.all_assigned", count=total)
 
 
 def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:

@@ -191,7 +191,7 @@ def test_import_keeps_a_room_that_is_too_small_only_where_an_operator_says_so(si
 def test_look_of_an_import_that_keeps_a_small_room(browse, term, check_look, language):
     page = preview_list_with_rooms(browse, term, language=language)
     page.check("[name=conserva][value='0']")
-    page.click(page.find("[name=sobrecupo]"))
+    page.click(page.find("#update"))
     check_look(page, "import-small-room")
 
 
@@ -258,7 +258,7 @@ def test_import_offers_moves_for_crowded_classes_and_counts_the_rest(import_list
     page.upload("#archivo", Upload("list.csv", rows.format(100, 40, 130).encode()))
     page.submit()
     page.check("[name=mover]")
-    page.click(page.find("[name=planear]"))
+    page.click(page.find("#update"))
     assert "One section of the term remains over capacity." in page.text("main")
-    page.submit()
+    page.click("Change 2 sections")
     assert "2 allocations were moved." in page.text("main")

@@ -16,6 +16,7 @@ COURSES = (
     "1,Arte,Aula,10,Lu 8-10,A-2\n1,Coro,Aula,10,Lu 8-10,A-2\n1,Cine,Aula,50,Ma 8-10,A-1\n"
 )
 KEEP, COMBINE, READ = "Conservar estas aulas", "Unir los grupos que comparten clase", "Leer el archivo así"
+UPDATE = "Actualizar la vista previa"
 
 
 @pytest.fixture
@@ -38,8 +39,9 @@ def test_choosing_columns_keeps_the_answers(browse):
     preview(page, COURSES)
     page.uncheck(KEEP)
     page.uncheck(COMBINE)
-    page.click("Ver el resultado con estas opciones")
-    page.click(READ)
+    page.click(UPDATE)
+    page.select("#columna-1", "note")
+    page.click(UPDATE)
     assert (page.is_checked(KEEP), page.is_checked(COMBINE)) == (False, False)
     page.click(page.find('main a[href*="/columnas"]'))
     page.submit()
@@ -53,12 +55,12 @@ def test_ticked_row_stays_ticked_when_an_earlier_row_is_skipped(browse):
     page.check("[name=conserva]")
     page.submit()
     page.select("#valor-1-2", "omitir la fila")
-    page.click(READ)
+    page.click(UPDATE)
     send(page, "Reservar aula para 2 grupos")
     assert "50 estudiantes, 40 puestos" in browse("/hoy").text("#over_capacity")
 
 
-@pytest.mark.parametrize("control", ["button.main", "#values .acts button", 'main a[href*="/columnas"]'])
+@pytest.mark.parametrize("control", ["button.main", "#update", 'main a[href*="/columnas"]'])
 def test_unapplied_box_survives_a_choice_of_columns(site, visit, control):
     page = visit("/pedir/lista")
     upload_in_browser(page, COURSES)
@@ -87,6 +89,54 @@ def test_resent_list_shows_its_changes_first(browse):
     page.submit()
     preview(page, COURSES.replace("Taller,10", "Taller,12") + "1,Danza,Aula,10,Vi 8-9,A-3\n")
     assert [section["id"] for section in page.find_all("#import section")][:3] == ["changes", "new", "file-choices"]
+
+
+def test_rows_without_a_room_come_first_and_many_new_rows_are_folded(browse, check_look):
+    rows = [f"1,{day} {hour},Aula,10,{day} {hour}:00-{hour}:30,A-3\n" for day in ("Mi", "Vi") for hour in range(8, 21)]
+    page = browse("/pedir/lista")
+    preview(page, COURSES + "".join(rows) + "1,Física,Aula,95,Lu 12-13,A-3\n")
+    sections = [section["id"] for section in page.find_all("#import section")]
+    assert sections[:4] == ["unplaced", "displaced", "file-choices", "values"]
+    assert page.texts(".import-rows td").count("Física") == page.count("#unplaced [name=conserva]") == 1
+    assert page.count("#new tbody tr") == page.count("#new details:not([open]) tbody tr") == len(rows) + 3
+    assert page.texts("main button:not([hidden])") == ["Reservar aula para 29 grupos", UPDATE]
+    check_look(page, "decisions-first")
+
+
+def test_refused_change_is_listed_once_and_is_not_called_a_success(browse):
+    text = "Curso,Cupo,Horario\nArte,80,Lu 8-10\nCine,80,Ma 8-10\nCoro,80,Mi 8-10\n"
+    page = browse("/pedir/lista")
+    preview(page, text, term="T")
+    page.submit()
+    preview(page, text.replace("Ma 8", "Lu 8"), term="T")
+    assert page.text(".decision b") == "Un cambio no se aplicará, así que su grupo conserva su reserva."
+    assert page.texts(".import-rows td").count("Cine") == 1
+
+
+def test_changed_column_is_previewed_without_javascript(site, browse):
+    page = browse("/pedir/lista")
+    preview(page, COURSES)
+    page.press_enter("#valor-1-2-texto")
+    page.select("#valor-1-2", "omitir la fila")
+    page.uncheck(KEEP)
+    page.submit()
+    assert (page.text("button.main"), page.is_checked(KEEP)) == ("Reservar aula para 2 grupos", False)
+    assert site.rows("allocations") == []
+
+
+@pytest.mark.parametrize(
+    ("box", "label"),
+    [("liberar", "Modificar un grupo y liberar una reserva"), ("agregar", "Reservar aula para un grupo")],
+)
+def test_ticking_or_unticking_a_box_is_previewed(browse, box, label):
+    page = browse("/pedir/lista")
+    preview(page, "Curso,Horario\nArte,Lu 8-10\nCine,Ma 8-10\n", term="T")
+    page.submit()
+    preview(page, "Curso,Horario\nArte,Mi 8-10\n", term="T")
+    for change, expected in ((page.check, label), (page.uncheck, "Modificar un grupo")):
+        change(f"[name={box}]")
+        page.submit()
+        assert page.texts("main button:not([hidden])") == [expected, UPDATE]
 
 
 @pytest.mark.parametrize(("draft", "open_to"), [("draft", "operators"), ("draft_for_faculties", "faculties")])

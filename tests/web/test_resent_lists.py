@@ -49,9 +49,10 @@ def test_division_without_a_spare_room_needs_a_complete_list(site, term, preview
     page = preview(DIVIDED_ART + LAW)
     assert page.text("#counts .changed") == "0 changed"
 
-    page.click("Preview as a complete list…")
+    page.check("This list is complete")
+    page.click("Update the preview")
     assert page.text("#counts .changed") == "2 changed"
-    assert page.buttons("Preview as a partial list")
+    assert page.is_checked("This list is complete")
     assert booked_classes(site, term) == [["Art 01"], ["Law 01"]]
 
     page.submit()
@@ -76,7 +77,8 @@ def test_missing_member_is_reported_and_kept(site, term, preview):
 def test_class_keeps_its_room_when_a_missing_member_is_released(site, term, preview):
     preview(BOTANY + ECOLOGY).submit()
     page = preview(BOTANY)
-    page.click("Also release the missing one…")
+    page.check("Also release the missing one")
+    page.click("Update the preview")
     page.submit()
 
     assert booked_classes(site, term) == [["Botany 01"]]

@@ -33,7 +33,7 @@ def test_preview_offers_to_spread_an_exam_without_a_room(site, browse, term):
     page.upload("#archivo", Upload("exams.csv", rows))
     page.submit()
     page.check("[name=repartir]")
-    page.click(page.find("[name=planear]"))
+    page.click(page.find("#update"))
     assert "The section gets a room" in page.text("main")
     page.submit()
     assert f"{term}-1 {term}-2" in site.run("allocations", "--term", term, "-o", "csv")

@@ -229,7 +229,7 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(browse, che
     assert "podrían identificar un curso: Serie" in page.text("#warnings")
     check_look(page, "merged-courses")
     page.select("Serie", "programa")
-    page.click("Leer el archivo así")
+    page.click("Actualizar la vista previa")
     assert "Geología 2300 A" in page.text("#new")
     assert page.count("#warnings") == 0
 
@@ -336,7 +336,7 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     preview(page, rows.format("Robótica;20;Ma 8-10;pc"), term="plan")
     assert "3 de 4 grupos reciben aula" in page.text("#progress")
     page.check("Mover a otros")
-    page.click("Planificar de nuevo")
+    page.click("Actualizar la vista previa")
     assert page.texts("#moves tbody td") == ["Latín", "Ma 8:00–10:00", "PC-1", "A-1"]
     check_look(page, "plan-moves")
     page.click("Reservar aula para un grupo y mover un grupo")
@@ -363,7 +363,7 @@ def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(site, 
     assert "3 de 5 grupos reciben aula" in page.text("#progress")
     assert "Un grupo más recibiría aula" in page.text("#order-hint")
     page.check("Ignorar el orden de las filas")
-    page.click("Planificar de nuevo")
+    page.click("Actualizar la vista previa")
     assert "4 de 5 grupos reciben aula" in page.text("#progress")
     send(page, "Reservar aula para 4 grupos")
     assert {row["program"] for row in site.rows("allocations", "--term", "orden")} == {"Arte", "Redes", "Coro", "Danza"}
@@ -409,7 +409,8 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     assert "No hay nada que enviar" in page.text("#progress")
     check_look(page, "conflicts")
     page.check("Usar los valores de la lista (Coro A)")
-    page.click("Liberar también la que falta")
+    page.check("Liberar también la que falta")
+    page.click("Actualizar la vista previa")
     send(page, "Modificar un grupo y liberar una reserva")
     assert set(allocations()) == {"Arte", "Coro"}
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")

@@ -1,16 +1,15 @@
 // A choice in the table of columns counts only once the file is read again. Confirming a preview with unapplied choices
-// would ignore them, so it shows a new preview instead.
+// would ignore them, so it shows a new preview instead. If the table belongs to the form `send`, the server does this.
 
-const isChanged = (form) =>
-  [...form.querySelectorAll("option")].some((option) => option.defaultSelected && !option.selected) ||
-  [...form.querySelectorAll("input[type=text]")].some((input) => input.value !== input.defaultValue);
+const isChanged = (table) =>
+  [...table.querySelectorAll("option")].some((option) => option.defaultSelected && !option.selected) ||
+  [...table.querySelectorAll("input")].some((input) => input.checked || input.value !== input.defaultValue);
 
 // Reading the file again makes a new preview, which must also get the boxes that were ticked but not yet applied.
-let pressedButton = null;
-
 function unappliedChoices() {
-  const form = document.querySelector("#send");
-  return form ? String(new URLSearchParams(new FormData(form, pressedButton))) : "";
+  const fields = new FormData(document.querySelector("#send") ?? undefined);
+  for (const { name } of document.querySelectorAll("#values [form=send]")) fields.delete(name); // too long for a URL
+  return String(new URLSearchParams(fields));
 }
 
 document.addEventListener("formdata", ({ target, formData }) => {
@@ -19,7 +18,6 @@ document.addEventListener("formdata", ({ target, formData }) => {
 });
 
 document.addEventListener("click", ({ target }) => {
-  pressedButton = target.closest("button[form=send]");
   const link = target.closest('a[href*="/columnas"]');
   if (!link) return;
   const url = new URL(link.href);
@@ -28,11 +26,12 @@ document.addEventListener("click", ({ target }) => {
 });
 
 function applyChoicesFirst(event) {
-  const choices = document.querySelector("#values form");
-  if (!event.target.matches("#send, #new-faculties") || !choices || !isChanged(choices)) return;
+  const table = document.querySelector("#values");
+  const form = table?.querySelector("select")?.form;
+  if (!event.target.matches("#send, #new-faculties") || !form || form === event.target || !isChanged(table)) return;
   event.preventDefault();
   event.stopPropagation();
-  choices.requestSubmit();
+  form.requestSubmit(document.querySelector("#update"));
 }
 
 document.addEventListener("submit", applyChoicesFirst, { capture: true }); // before forms.js submits the form

@@ -24,13 +24,7 @@ from ops.lists.times.durations import DURATION_MINUTES_MAX
 from ops.lists.values.meanings import REQUEST_MEANINGS, ROOM_MEANINGS, Answers
 from ops.lists.values.summary import ColumnTable
 from ops.web.actions.uploads import FileReview, Uploads
-from ops.web.rooms.pages.uploads.import_values import (
-    ROLE_FIELDS,
-    VALUE_FIELDS,
-    FileKind,
-    build_column_form,
-    read_answers,
-)
+from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, FileKind, build_column_form, read_answers
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.views.localization import import_error_in_words, sheet_names_from_form
@@ -38,7 +32,7 @@ from ops.web.views.localization import import_error_in_words, sheet_names_from_f
 FILES_MAX: Final = 20
 """The number of entries that each upload form keeps in memory. Entries for the same upload share its content."""
 
-_FILE_FIELDS: Final = ("archivo", "guardado", "columnas", "hojas", "hoja", "olvidar", *ROLE_FIELDS, *VALUE_FIELDS)
+_FILE_FIELDS: Final = ("archivo", "guardado", "columnas", "hojas", "hoja", *ANSWER_FIELDS)
 """The form fields that describe the file. All others are options, which are carried from page to page."""
 
 ROOM_FILES: Final = FileKind("/periodos/lista", ROOMS.roles, ROOM_MEANINGS)

@@ -46,6 +46,9 @@ from projections.rooms.queries.requests import RequestQuery
 SHOWN_MAX: Final = 25
 """The number of rows of one group that are shown unfolded."""
 
+_DISPLACED_SHOWN_MAX: Final = 5
+"""Sections that get a different room need no decision, so they must not push the choices far down."""
+
 FOLDED_MAX: Final = 2_000
 """The number of further rows that a page holds for one group, which keeps it usable in a browser."""
 
@@ -76,6 +79,10 @@ class RowGroup(NamedTuple):
     collapsed_rows: Sequence[TableRow]
     omitted_count: int
 
+    @property
+    def total(self) -> int:
+        return len(self.visible_rows) + len(self.collapsed_rows) + self.omitted_count
+
 
 class ImportView:
     """The values for the page of an import that is neither being planned nor sent."""
@@ -105,7 +112,6 @@ class ImportView:
         parsed_file, preview, groups = job.parsed_file, job.preview, self._row_groups()
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else preview.release_count
-        changed_rows = (*groups["changes"].visible_rows, *groups["changes"].collapsed_rows)
         unusable = [
             *parsed_file.unusable_answers,
             *(note for note in parsed_file.answer_notes if note.code == "unused_column"),
@@ -119,7 +125,6 @@ class ImportView:
             "pending": pending,
             "withdrawn": withdrawn,
             "has_effect": bool(pending or withdrawn or (preview and preview.moves) or parsed_file.answers_to_save),
-            "has_choices": any(row.choice is not None for row in changed_rows),
             "may_replace": preview is None or may_change_bookings(actor_of(self._person), preview),
             "offers_release": job.options.releases_missing or report.would_releasing_matter,
             "may_release": all(
@@ -176,20 +181,23 @@ class ImportView:
         rows = self._report.results_by_kind
         refused = [row for row in rows[RowKind.UNPLACED] if row.former_rooms]
         changes = [*rows[RowKind.CONFLICTING], *refused, *rows[RowKind.CHANGED], *rows[RowKind.MISSING]]
-        unplaced = sorted(rows[RowKind.UNPLACED], key=attrgetter("is_repeated"))
+        unplaced = [row for row in rows[RowKind.UNPLACED] if not row.former_rooms]
+        unplaced.sort(key=attrgetter("is_repeated"))
+        displaced = [row for row in self._report.rows_losing_named_rooms if row.kind != RowKind.UNPLACED]
         preview_rows = enumerate(self._import_job.preview_rows or ())
         over_capacity = [self._report.rows[index] for index, row in preview_rows if row.is_over_capacity]
         return {
-            "displaced": self._build_row_group(self._report.rows_losing_named_rooms, SHOWN_MAX),
+            "displaced": self._fold_if_long(displaced, _DISPLACED_SHOWN_MAX),
             "over_capacity": self._build_row_group(over_capacity, SHOWN_MAX),
             "changes": self._build_row_group(changes, SHOWN_MAX),
-            "unclear": self._build_row_group(
-                rows[RowKind.UNCLEAR], 0 if rows[RowKind.UNCLEAR][SHOWN_MAX:] else SHOWN_MAX
-            ),
+            "unclear": self._fold_if_long(rows[RowKind.UNCLEAR]),
             "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
-            "new": self._build_row_group(rows[RowKind.NEW], SHOWN_MAX),
+            "new": self._fold_if_long(rows[RowKind.NEW]),
             "unchanged": self._build_row_group(rows[RowKind.UNCHANGED], 0),
         }
+
+    def _fold_if_long(self, results: Sequence[RowResult], limit: int = SHOWN_MAX) -> RowGroup:
+        return self._build_row_group(results, 0 if len(results) > limit else limit)
 
     def _build_row_group(self, results: Sequence[RowResult], shown_count: int) -> RowGroup:
         listed_results = results[: shown_count + FOLDED_MAX]

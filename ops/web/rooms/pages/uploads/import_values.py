@@ -23,6 +23,8 @@ ROLE_FIELDS: Final = ("titulo", "columna_antes", "columna")
 VALUE_FIELDS: Final = ("valor_columna", "valor", "antes", "significado", "texto")
 """The fields of one value: its column, its text, the meaning that the page showed, and the chosen kind and text."""
 
+ANSWER_FIELDS: Final = ("olvidar", *ROLE_FIELDS, *VALUE_FIELDS)
+
 ROWS_MAX: Final = 200
 CHOICES_MAX: Final = 650
 """The numbers of columns and values that get a choice. More would exceed the limit on a form's fields."""

@@ -9,7 +9,7 @@ from datetime import timedelta
 from functools import partial
 from pathlib import Path
 from typing import Final
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, urlencode
 
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData
@@ -37,13 +37,14 @@ from ops.web.actions.import_archive import FileStore, ImportFile
 from ops.web.actions.imports import PRESELECTED_CHOICES, FileChoices, ImportJob, actor_of
 from ops.web.actions.new_faculties import UnknownFaculties
 from ops.web.actions.page_action import PageAction
-from ops.web.actions.uploads import Uploads, estimate_parsed_bytes
+from ops.web.actions.uploads import FileReview, Uploads, estimate_parsed_bytes
 from ops.web.authentication import SignedInUser
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.first_steps import publishing_url
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.uploads.import_preview import ImportView
+from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, read_answers
 from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import current_user
@@ -280,6 +281,8 @@ class _ImportPages:
         if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
         fields = await read_form(request)
+        if job.review and read_answers(fields, Answers(), REQUEST_FILES) != Answers():
+            return await self._read_file_again(request, job.review, fields)
         choices = _read_file_choices(job.file_choices if "vista" in fields else FileChoices(), fields)
         if choices.keeps_rooms != job.file_choices.keeps_rooms:  # a second reading must not block the event loop
             await run_in_threadpool(job.file_with_room_choice, choices)
@@ -299,6 +302,15 @@ class _ImportPages:
         elif job.submission is None or job.error is not None:
             await self._send_unless_outdated(request, job, person, is_unseen)
         return RedirectResponse(request.url.path, 303)
+
+    async def _read_file_again(self, request: Request, review: FileReview, fields: FormData) -> Response:
+        """Redirect to a new preview with the form's answers about columns, and its other choices."""
+        if not Access.PROGRAMS.allows(current_user(request)):  # as for an upload
+            raise HTTPException(403)
+        answers = [field for field in fields.multi_items() if field[0] in ANSWER_FIELDS]
+        choices = [field for field in fields.multi_items() if field[0] not in ANSWER_FIELDS]
+        form = {**review.same_file_form, "pendientes": urlencode(choices)}
+        return await self.handle_upload(request, FormData([*form.items(), *answers]))
 
     async def _send_unless_outdated(
         self, request: Request, job: ImportJob, person: SignedInUser, is_unseen: bool
@@ -371,10 +383,15 @@ def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser
         )
     if _has_boxes(fields, "sobrecupo", "casillas"):
         options = options._replace(over_capacity=_ticked_rows(fields, "conserva"))
+    choice = fields.get("cambios")
+    if _has_boxes(fields):
+        options = options._replace(releases_missing="liberar" in fields)
+        if not choice and ("agregar" in fields) != (options.replaces is False):
+            choice = "agregar" if "agregar" in fields else "aplicar"
     if _has_boxes(fields, "conflictos", "faltantes"):
         releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
         options = options._replace(overruled=_ticked_rows(fields, "gana"), releases_missing=releases)
-    if choice := fields.get("cambios"):
+    if choice:
         replaces = {"reemplazar": True, "aplicar": None}.get(str(choice), False)
         options = options._replace(replaces=replaces, adopts=bool(replaces), overruled=frozenset())
     return options
