@@ -13,6 +13,7 @@ from ops.web.views.selected_meeting import has_ended, rooms_of_meeting
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.domain.term_rules import has_begun
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.personal_bookings import PersonalBooking, personal_bookings, scheduled_among
@@ -104,7 +105,7 @@ class PersonalWeek:
         used_rooms = {booking.term.catalog.ids[placement.room] for placement in booking.placements}
         if not booking.owner and used_rooms == set(rooms):  # most classes, whose many revisions are enrollments
             return []
-        for seq in reversed(booking.revision_seqs):
+        for seq in reversed(_moves_in_force(booking, meeting)):
             former_rooms = _room_ids(booking.at(seq - 1), meeting)
             if former_rooms and former_rooms != rooms:
                 # A class that left a room for the whole term, as when it was planned, has never met there.
@@ -142,6 +143,27 @@ def _date_sort_key(booking: PersonalBooking) -> tuple[date, int]:
         if not has_ended(meeting):
             return meeting.day, meeting.start
     return date.max, -booking.number
+
+
+def _moves_in_force(booking: Booking, meeting: Occurrence) -> list[int]:
+    """Return the events that changed a meeting's rooms, without undone moves and their undos."""
+    seqs: list[int] = []
+    for seq in booking.revision_seqs:
+        if _room_ids(booking.at(seq - 1), meeting) == _room_ids(booking.at(seq), meeting):
+            continue
+        if seqs and _restores_rooms(booking.at(seqs[-1] - 1), booking.at(seq), meeting):
+            seqs.pop()
+        else:
+            seqs.append(seq)
+    return seqs
+
+
+def _restores_rooms(earlier: Booking, later: Booking, meeting: Occurrence) -> bool:
+    """Recognize an undo, which the log does not mark. Unlike one meeting's return, it restores all coming meetings."""
+    moment = later.history.moment(later.seq)
+    meetings = later.dated_times(Times.of(later.hours)).occurrences() if later.calendar else ()
+    coming = [each for each in meetings if not has_begun(each, moment)]
+    return all(_room_ids(earlier, each) == _room_ids(later, each) for each in (meeting, *coming))
 
 
 def _room_ids(booking: Booking, meeting: Occurrence) -> list[str]:
