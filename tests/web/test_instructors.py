@@ -109,6 +109,11 @@ def test_handover_leaves_the_co_teacher_alone_and_names_both_lecturers(site, che
     coordinator.fill(SUCCESSORS, "olga@example.edu")
     coordinator.fill("Displayed name", "Dr Olga")
     check_look(coordinator, "handover-form")
+    entered = {name: coordinator.value(name) for name in ("#sustituye", "#cuentas", "#docente", "#desde", "#hasta")}
+    coordinator.submit()
+    coordinator.click("Back")
+    assert {name: coordinator.value(name) for name in entered} == entered
+    assert "olga" not in coordinator.url
     coordinator.submit()
     when = "Tue 8:00–9:00, August 25 to November 24"
     sentences = f"No longer taught by {tuesday}: {when}.", f"Now taught by olga@example.edu: {when}."

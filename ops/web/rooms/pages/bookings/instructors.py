@@ -21,6 +21,7 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import may_amend_request
 from ops.web.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
+from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
@@ -44,12 +45,20 @@ _VALUE_CHARS_MAX: Final = 10_000
 
 
 def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[PageRoute]:
+    # The link back from a preview names its form by a key, because proxies would log addresses in a URL.
+    drafts: Uploads[Mapping[str, str]] = Uploads()
+
     async def assign_instructors(request: Request) -> Response:
         booking, person = require_booking_from_url(request, follower), signed_in_user(request)
         if not may_amend_request(person, booking):
             raise HTTPException(403)
         translate, url = translations_for(request), request_url(booking.number)
-        form = await read_form(request) if request.method == "POST" else _values_for_meeting(request, follower, booking)
+        form: Mapping[str, object]
+        if request.method == "POST":
+            form = await read_form(request)
+        else:
+            draft = drafts.get(request.query_params.get("borrador", ""))
+            form = draft or _values_for_meeting(request, follower, booking)
         values = {name: clean_text(str(form.get(name, ""))[:_VALUE_CHARS_MAX]) for name in _FIELDS}
         displayed_name = dict(booking.requirements.details).get("instructor", "")
 
@@ -79,7 +88,7 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
             return render_form({error.name: error.message})
         except InvalidInput as error:
             return render_form({}, input_error_in_words(error, translate))
-        origin = CorrectionOrigin(AMEND, booking.full_name, f"{url}/docentes", url, url)
+        origin = CorrectionOrigin(AMEND, booking.full_name, f"{url}/docentes?borrador={drafts.store(values)}", url, url)
         if displayed_name and not (values[NAME] or values[LAST]):
             origin = origin._replace(notes=(translate("instructors.name_stays", name=displayed_name),))
         result = await previews.preview(origin, command, plan)
