@@ -167,3 +167,15 @@ def test_classes_swap_in_a_term_without_dates(site, tmp_path):
 def test_swaps_fit_a_phone_and_are_accessible(term, open_form, browse, check_look):
     term.book("Biology")
     check_look(browse(open_form().url, language="es"), f"swaps-{open_form.__name__}")
+
+
+def test_five_best_fits_come_first_with_their_sizes(site, term, open_form, check_look, tmp_path):
+    more_rooms = "".join(f"{term.name}-{number},{term.name},{30 + number},\n" for number in range(1, 7))
+    (tmp_path / "rooms.csv").write_text(ROOMS.format(term.name) + more_rooms)
+    site.run("term", "open", term.name, "--rooms", tmp_path / "rooms.csv", "--yes")
+    for number, size in enumerate((5, 30, 10, 28, 20, 26), 1):
+        term.book(f"Class{number}", seats=size)
+    page = open_form()
+    assert offered(page) == list("246531")
+    assert page.texts("#swaps details:not([open]) button b") == ["Class1 5 students"]
+    check_look(site.browse(page.url.removeprefix(site.url)), f"swaps-{open_form.__name__}")

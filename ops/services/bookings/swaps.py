@@ -17,6 +17,7 @@ from projections.rooms.domain.catalog import Room, positions_in
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Move, meeting_periods, whole_meetings
+from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -28,11 +29,17 @@ from projections.rooms.state import outcomes
 
 
 class Swap(NamedTuple):
-    """The `changes` that move meetings to `room`, and the colliding meetings of `other` to the vacated room."""
+    """The `changes` that move meetings to `room`, and the colliding meetings of `other` to the vacated room.
+
+    `other_size` is the number of people in `other`, or 0 if unknown. The best fit leaves the fewest `empty_seats` in
+    the two rooms.
+    """
 
     room: Room
     other: Booking
     changes: tuple[Change | PlacementChange, ...]
+    other_size: int = 0
+    empty_seats: int = 0
 
     @property
     def key(self) -> str:
@@ -76,10 +83,12 @@ def find_swaps(
             colliding |= (occupied.stored - occupied.times) & whole_meetings(other.hours, stored_times)
             periods = meeting_periods(other.hours, colliding)
             changes = (PlacementChange(*other.key, new_room.id, room, hours, weeks) for hours, weeks in periods)
+            size = other.headcount or seats_during(other.requirements, colliding, other.calendar)
+            empty_seats = new_room.seats - requirements.seats + catalog.rooms[source].seats - other_requirements.seats
             with suppress(Forbidden):
                 if actor is not None:
                     actor.role_for([booking.faculty_id, other.faculty_id])
-                yield Swap(new_room, other, (Change(*booking.key, room, new_room.id), *changes))
+                yield Swap(new_room, other, (Change(*booking.key, room, new_room.id), *changes), size, empty_seats)
 
 
 def find_swap_for_crowded(

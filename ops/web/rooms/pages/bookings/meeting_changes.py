@@ -155,7 +155,7 @@ def build_routes(
         actor = signed_in_user(request).actor
         swaps = find_swaps(follower.history, actor, selected.booking, selected.room_id, meetings.scope.times)
         if key := request.query_params.get("intercambio"):
-            room, other, _ = require_swap(swaps, key)
+            room, other, *_ = require_swap(swaps, key)
             names = translations_for(request)("reason.both", some=selected.booking.full_name, others=other.full_name)
             result_url = meeting_url(selected.booking.number, selected.day, selected.start, room.id)
             return await redirect_to_preview(request, selected, SWAP, partial(plan_swap, key=key), result_url, names)
