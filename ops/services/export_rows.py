@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from projections.rooms.domain.meeting_times import DAYS, format_time_of_day, week_texts
 from projections.rooms.queries.timetable import Meeting
-from projections.rooms.queries.utilization import Utilization
+from projections.rooms.queries.utilization import Utilization, UtilizationQuery
 
 ICS: Final = "ics"
 COLUMNS: Final = ("day", "start", "end", "room", "building", "program", "group", "seats", "faculty", "weeks")
@@ -17,7 +17,7 @@ HEADS: Final = (
 )  # fmt: skip
 """Internal: the translation keys of the titles of `COLUMNS`."""
 
-BUILDING, ROOM, FACULTY = BY = "building", "room", "faculty"
+BUILDING, ROOM, FACULTY, SIZE = BY = "building", "room", "faculty", "size"
 FIGURES: Final = ("hours", "hours_used", "hours_percent", "seats_percent", "hours_unknown")
 
 
@@ -39,8 +39,13 @@ def meeting_export_row(meeting: Meeting) -> Mapping[str, Any]:
     }
 
 
+def utilization_groups(query: UtilizationQuery, group_by: str) -> Mapping[str, Utilization]:
+    """Return the utilization by BUILDING, FACULTY or SIZE."""
+    return {BUILDING: query.by_building, FACULTY: query.by_faculty, SIZE: query.by_size}[group_by]()
+
+
 def utilization_figures(utilization: Utilization) -> Sequence[float | None]:
-    """Return a utilization row's values (FIGURES): hours per week, and percentages of time used and seats filled."""
+    """Return a utilization row's values (FIGURES): hours per week, and percentages of time and seats requested."""
     seats_percent = None if utilization.filled is None else _round_to_tenths(100 * utilization.filled)
     hours, used, unknown = (
         _round_to_tenths(minutes / 60)

@@ -246,7 +246,7 @@ def test_faculty_shares_page_and_downloads_match_the_allocations(site, browse):
     request = "request", "Química", "--faculty", 2, "--term", "2032-1"
     site.run(*request, 3, 1)
     page = browse("/reparto?periodo=2032-1")
-    assert page.texts("#shares tbody td") == ["Ciencias", "4", "3", "1", "0", "0"]
+    assert page.texts("#shares tbody td") == ["Ciencias", "4", "3", "1"]
     page.goto("/aulas?periodo=2032-1")
     for link, name in (("Descargar CSV", "2032-1.csv"), ("Descargar para Excel", "2032-1.xlsx")):
         download = page.click(link)
@@ -319,12 +319,12 @@ def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(site,
     assert b"\r\nRRULE:FREQ=WEEKLY;BYDAY=MO,WE;UNTIL=20321127T235959\r\n" in page.click("Descargar").content
 
     page.goto("/reparto?periodo=2032-2")
-    assert page.texts("#shares tbody td") == ["Ciencias", "1", "0", "0", "0", "1"]
+    assert page.texts("#shares tbody td") == ["Ciencias", "1", "1"]
     check_look(page, "shares")
     page.click("Por facultad")
     page.fill("Horario de apertura", "lun 8-12")
     page.press_enter("Horario de apertura")
-    assert page.texts("#use tbody td") == ["Ciencias", "1", "1 760", "2", "0,1", "75", "0"]
+    assert page.texts("#use tbody td") == ["Ciencias", "1", "1 760", "2", "0,1", "75"]
     page.fill("Horario de apertura", "LMV 8-12")
     page.press_enter("Horario de apertura")
     assert "M" in page.text("#unclear")

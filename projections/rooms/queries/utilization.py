@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from bisect import bisect_left
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
-from typing import NamedTuple, TypeVar
+from functools import cache
+from itertools import pairwise
+from typing import Final, NamedTuple, TypeVar
 
 from projections.rooms.domain.catalog import Room, positions_in
 from projections.rooms.domain.meeting_times import (
@@ -16,13 +19,17 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     slots_in_common,
 )
-from projections.rooms.domain.periods import ALWAYS, Times, named_weeks
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, named_weeks
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_uses import occupants
 
 _Key = TypeVar("_Key", bound=Hashable)
+
+_SLOTS_AN_HOUR: Final = 60 // SLOT_MINUTES
+_SIZE_LIMITS: Final = (0, 20, 40, 60, 100, 200)
+"""The most seats of a room in each size group but the last. A room of unknown size has 0."""
 
 
 class RoomUsage(NamedTuple):
@@ -74,8 +81,9 @@ class UtilizationQuery:
     """
 
     def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
-        proration = _Proration(past, term, hours)
-        self.stays: Sequence[RoomUsage] = list(_room_usages(past, term, proration))
+        proration = self._proration = _Proration(past, term, hours)
+        self._timed_usages = list(_room_usages(past, term, proration))
+        self.stays: Sequence[RoomUsage] = [usage for usage, _ in self._timed_usages]
         """The use of each room by each allocation."""
         self._closed_minutes = proration.closed_minutes()
         self._weekly_minutes = SLOT_MINUTES * slots_in_common(hours, hours)
@@ -95,6 +103,23 @@ class UtilizationQuery:
         """Return the utilization of each building, in catalog order."""
         buildings = self._group_by(lambda usage: usage.room.building)
         return {name: self._utilization(usages, {usage.room for usage in usages}) for name, usages in buildings.items()}
+
+    def by_size(self) -> Mapping[str, Utilization]:
+        """Return the utilization by range of seats, smallest first. Rooms of unknown size are under ""."""
+        ranges = [f"{smaller + 1}\N{EN DASH}{limit}" for smaller, limit in pairwise(_SIZE_LIMITS)]
+        names = ["", *ranges, f"{_SIZE_LIMITS[-1] + 1}+"]
+        groups = sorted(self._group_by(lambda usage: bisect_left(_SIZE_LIMITS, usage.room.seats)).items())
+        return {names[index]: self._utilization(usages, {usage.room for usage in usages}) for index, usages in groups}
+
+    def by_hour(self) -> Mapping[tuple[int, int], float]:
+        """Return the average fraction of open rooms in use, by weekday (Monday is 0) and hour of the day.
+
+        Days within breaks do not count, and hours without an open room are omitted.
+        """
+        proration = self._proration
+        used = proration.slots_by_hour(times for _, times in self._timed_usages)
+        available = proration.slots_by_hour(proration.open_times(self._rooms))
+        return {divmod(hour, 24): used[hour] / slots for hour, slots in sorted(available.items()) if slots}
 
     def by_faculty(self) -> Mapping[str, Utilization]:
         """Return the utilization by faculty, largest first.
@@ -158,30 +183,66 @@ class _Proration:
                 total += Fraction(slots * (weeks & possible_weeks).bit_count(), possible_weeks.bit_count())
         return int(SLOT_MINUTES * total)
 
+    def slots_by_hour(self, room_times: Iterable[Times]) -> Counter[int]:
+        """Sum the slots on all class days, by hour of the week."""
+        totals = Counter[int]()
+        spans = Counter(span for times in room_times for span in times.spans)
+        for (start, end, weeks), room_count in spans.items():
+            day_count = (weeks & self._class_days[start // SLOTS_A_DAY]).bit_count()
+            for hour in range(start // _SLOTS_AN_HOUR, (end - 1) // _SLOTS_AN_HOUR + 1):
+                part = max(start, hour * _SLOTS_AN_HOUR), min(end, (hour + 1) * _SLOTS_AN_HOUR)
+                totals[hour] += room_count * day_count * slots_in_common(part, self._hours)
+        return totals
+
+    def open_times(self, rooms: Iterable[Room]) -> list[Times]:
+        open_times = {self._term.catalog.ids[room]: ALWAYS - times for room, times in self._closures.items()}
+        return [open_times.get(room.id, ALWAYS) for room in rooms]
+
     def closed_minutes(self) -> Mapping[str, int]:
         """Return the minutes lost by each room that is closed for less than the whole term."""
         ids = self._term.catalog.ids
         return {ids[room]: self.minutes(times) for room, times in self._closures.items() if times != ALWAYS}
 
 
-def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> Iterator[RoomUsage]:
+def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> Iterator[tuple[RoomUsage, Times]]:
     term_history = history.terms[term]
     seq = term_history.last_seq or history.seq
     catalog = term_history.catalog_at(seq)
     usable = catalog.every & ~term_history.closed_rooms_at(seq)
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
-        yield RoomUsage(room, None)
-    uses = occupants(history, term_history, seq, with_past=True, until_closing=True)
+        yield RoomUsage(room, None), NEVER
+    uses = list(occupants(history, term_history, seq, with_past=True, until_closing=True))
+    rooms_by_row = defaultdict[int, list[tuple[Room, Times]]](list)
+    for occupant, dated_times in uses:
+        rooms_by_row[occupant.row].append((catalog.rooms[occupant.position], dated_times.stored))
+    minutes_of = cache(proration.minutes)  # most sections meet at a few standard times
     for (position, row, waits, is_mobile), dated_times in uses:
         if waits:
             continue
         booking = history.booking(row)
         assigned_room, requirements = catalog.rooms[position], booking.requirements
         is_shared = bool(requirements.hours) or dated_times.stored != ALWAYS
-        for seats, times in times_by_enrollment(requirements, dated_times.stored, dated_times.calendar):
-            minutes = proration.minutes(times, class_days_only=is_weekly(dated_times.hours))
+        demands: Iterable[tuple[float, Times]]
+        if booking.headcount:
+            demands = _headcount_shares(booking.headcount, rooms_by_row[row], assigned_room, dated_times.stored)
+        else:
+            demands = times_by_enrollment(requirements, dated_times.stored, dated_times.calendar)
+        for seats, times in demands:
+            minutes = minutes_of(times, class_days_only=is_weekly(dated_times.hours))
             fill_ratio = min(seats / assigned_room.seats, 1.0) if seats and assigned_room.seats else None
             for part in assigned_room.parts or (assigned_room.id,):
                 if part in rooms:  # the room of a past meeting may have been removed since
-                    yield RoomUsage(rooms[part], booking.faculty, minutes, fill_ratio, is_shared, is_mobile)
+                    yield RoomUsage(rooms[part], booking.faculty, minutes, fill_ratio, is_shared, is_mobile), times
+
+
+def _headcount_shares(
+    headcount: int, uses: Iterable[tuple[Room, Times]], room: Room, times: Times
+) -> list[tuple[float, Times]]:
+    """Divide a room's `times` by its share of the people, who spread over the booking's simultaneous rooms by size."""
+    parts = [(0, times)]  # each with the total seats of the booking's rooms
+    for other_room, other_times in uses:
+        together = [(seats + other_room.seats, part & other_times) for seats, part in parts]
+        apart = [(seats, part - other_times) for seats, part in parts]
+        parts = [(seats, part) for seats, part in together + apart if part]
+    return [(headcount * room.seats / seats if seats else 0, part) for seats, part in parts]

@@ -14,7 +14,7 @@ from ops.commands.rooms.options.meeting_times import parse_hours_option
 from ops.commands.terminal.output import output_option, print_rows
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
-from ops.services.export_rows import BUILDING, BY, FIGURES, ROOM, utilization_figures
+from ops.services.export_rows import BUILDING, BY, FIGURES, ROOM, utilization_figures, utilization_groups
 from ops.services.listings import require_term
 from ops.text.formatting import format_count, printable_text
 from ops.text.output_formats import CSV, JSON, TABLE, XLSX
@@ -45,7 +45,7 @@ def use(
     term: str | None,
     output: str,
 ) -> None:
-    """Show room utilization: available and used hours per week, and the percentage of seats filled during use.
+    """Show room utilization: available and used hours per week, and the percentage of seats requested.
 
     Each faculty's hours are compared with the available hours of all rooms. Enrollment comes from the requests
     (--seats); requests without it count as "hours_unknown" and are left out of the seat percentage. Closed rooms are
@@ -56,6 +56,7 @@ def use(
     \b
     Examples:
       aulario room use
+      aulario room use --by size
       aulario room use --by faculty --when "Mon-Sat 7-22" -o xlsx > use.xlsx
     """
     hours = parse_hours_option(when)
@@ -65,11 +66,12 @@ def use(
     query, closures = UtilizationQuery(history, term_name, hours), limited_closures(history, term_name).values()
     total, rows = query.overall(), list(_utilization_rows(query, by))
     _, _, hours_percent, seats_percent, _ = utilization_figures(total)
-    seats = "" if seats_percent is None else f", and {seats_percent} % of their seats then"
+    seats = "" if seats_percent is None else f", and {seats_percent} % of their seats are requested then"
     echo(f"{format_count(total.rooms, 'room')}: {hours_percent} % of the hours are used{seats}", err=True)
     for note in closures_in_words(closures, get_translations("en")):
         echo(f"not counted as available: {printable_text(note)}", err=True)
-    print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output)
+    headings = {"seats_percent": "seats_requested_percent"}
+    print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output, headings=headings)
 
 
 def _utilization_rows(query: UtilizationQuery, group_by: str) -> Iterator[Mapping[str, Any]]:
@@ -78,7 +80,7 @@ def _utilization_rows(query: UtilizationQuery, group_by: str) -> Iterator[Mappin
             room_fields = {ROOM: room.id, "building": room.building, "kind": room.kind, "seats": room.seats or None}
             yield room_fields | dict(zip(FIGURES, utilization_figures(utilization), strict=True))
         return
-    for name, utilization in (query.by_building() if group_by == BUILDING else query.by_faculty()).items():
+    for name, utilization in utilization_groups(query, group_by).items():
         yield {group_by: name, "rooms": utilization.rooms} | dict(
             zip(FIGURES, utilization_figures(utilization), strict=True)
         )

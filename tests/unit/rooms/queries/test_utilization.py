@@ -64,3 +64,13 @@ def test_closing_a_term_does_not_change_its_utilization(driver: Driver) -> None:
     usage_before = utilization_of(driver).overall()
     driver.do(CloseTerm(TERM, "operator:ana"))
     assert utilization_of(driver).overall() == usage_before == Utilization(5, 3_000, 600, 600, 30 / 40)
+
+
+def test_a_headcount_is_spread_over_its_rooms(driver: Driver) -> None:
+    driver.allocate("exam", 2, 0, fit=Requirements(needs=("A",), hours=DAY, details=(("headcount", "60"),)))
+    assert utilization_of(driver).by_building()["A"] == Utilization(2, 1_200, 1_200, 1_200, 60 / 80)
+
+
+def test_rooms_of_unknown_size_have_their_own_group(driver: Driver) -> None:
+    driver.allocate("t1", 1, 0)
+    assert {name: group.rooms for name, group in utilization_of(driver).by_size().items()} == {"": 1, "21–40": 4}

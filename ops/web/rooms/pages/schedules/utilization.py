@@ -1,4 +1,4 @@
-"""/reparto: the number of rooms per faculty in a term, and room utilization."""
+"""/reparto: a term's room utilization, and the number of rooms per faculty."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ops.services.export_rows import BUILDING, FACULTY, ROOM, utilization_figures
+from ops.services.export_rows import BUILDING, FACULTY, ROOM, SIZE, utilization_figures, utilization_groups
 from ops.text.translations import Translations
 from ops.web.live.log_follower import LogFollower
 from ops.web.routes import Access, PageRoute
@@ -20,6 +20,7 @@ from ops.web.views.downloads import EXPORTS, table_download_response
 from ops.web.views.room_map import MOBILE, RoomMap, RoomMapBuilder, room_map_for_request, term_query_prefix
 from ops.web.views.time_input import TimeInput, parse_hours_input
 from projections.rooms.domain.catalog import CLASSROOM, LAB
+from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.queries.room_status import SHARED
 from projections.rooms.queries.utilization import RoomUsage, UtilizationQuery
 
@@ -27,10 +28,12 @@ PATH: Final = "/reparto"
 KINDS: Final = (CLASSROOM, LAB, MOBILE, SHARED)
 """The columns of the faculty table. Mobile labs and rooms allocated by the hour are counted separately."""
 
-BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
+BY: Final = {"edificio": BUILDING, "capacidad": SIZE, "facultad": FACULTY, "aula": ROOM}
 """The ways to group utilization, keyed by their value in the URL."""
 
 USED: Final = ("hours", "used", "percent", "seats", "unknown")
+_PAGE_FIGURES: Final = ("hours", "used", "percent", "requested", "unknown")
+"""Downloads keep the titles in `USED`, because spreadsheets refer to them."""
 
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
@@ -62,7 +65,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             when=urlencode({"cuando": opening_hours.text}),
             whole=utilization_figures(utilization.overall()) if utilization else None,
             use=list(_utilization_rows(utilization, BY[group_by])) if utilization else (),
-            use_heads=_utilization_headings(translate, BY[group_by]),
+            use_heads=_utilization_headings(translate, BY[group_by], _PAGE_FIGURES),
+            by_hour=utilization.by_hour() if utilization else {},
+            day_codes=DAYS,
         )
 
     @run_download_in_worker
@@ -79,7 +84,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             BY.get(request.query_params.get("por", "")),
         )
         if group_by is None:
-            name = f"{translate('shares.title')} {room_map.term}"
+            name = f"{translate('shares.faculties')} {room_map.term}"
             return table_download_response(
                 name,
                 request.url.path,
@@ -130,12 +135,13 @@ def _room_usage_kind(usage: RoomUsage) -> str:
     return MOBILE if usage.mobile else usage.room.kind
 
 
-def _utilization_headings(translate: Translations, group_by: str) -> Sequence[str]:
+def _utilization_headings(translate: Translations, group_by: str, figures: Sequence[str] = USED) -> Sequence[str]:
     column_keys = ("rooms.building", "rooms.seats") if group_by == ROOM else ("terms.rooms",)
+    group_keys = {ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty", SIZE: "rooms.seats"}
     return [
-        translate({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[group_by]),
+        translate(group_keys[group_by]),
         *map(translate, column_keys),
-        *(translate(f"shares.{name}") for name in USED),
+        *(translate(f"shares.{name}") for name in figures),
     ]
 
 
@@ -144,5 +150,5 @@ def _utilization_rows(utilization_of: UtilizationQuery, group_by: str) -> Iterat
         for room, use in utilization_of.by_room().items():
             yield room.id, room.building, room.seats or None, *utilization_figures(use)
         return
-    for name, use in (utilization_of.by_building() if group_by == BUILDING else utilization_of.by_faculty()).items():
+    for name, use in utilization_groups(utilization_of, group_by).items():
         yield name, use.rooms, *utilization_figures(use)
