@@ -16,8 +16,11 @@ from projections.rooms.domain.placement_differences import divide_times, moves_b
 from projections.rooms.domain.placements import Move, Placements, apply_moves
 from projections.rooms.policies.fewest_rooms import rooms_for_headcount
 
-SEARCHES_MAX: Final = 1_000
-"""Maximum number of times that one correction combines rooms. Like `DATE_SEARCHES_MAX`, it bounds the decision."""
+EFFORT_MAX: Final = 500_000
+"""Maximum work for one correction, in rooms compared. The primary answers nobody else meanwhile."""
+
+_EFFORT_PER_CHOSEN_ROOM: Final = 100
+_EFFORT_PER_BUILDING: Final = 25
 
 
 class ExamSeating:
@@ -33,7 +36,7 @@ class ExamSeating:
         self._excluded_rooms = catalog.mask(
             room for room in vacated if room is not None and not catalog.bits[room] & closed_rooms
         )
-        self._search_count = 0
+        self._effort = 0
 
     def run(self, failed_steps: Sequence[Step], allow_shortage: bool) -> list[Step]:
         """Seat the largest exam first. With `allow_shortage`, those that do not fit then take what is left.
@@ -107,8 +110,7 @@ class ExamSeating:
                 yield Move(None, room, times, self._catalog.rooms[room].kind == LAB or not exam.stored.classrooms)
 
     def _choose_rooms(self, exam: AffectedAllocation, old_rooms: Sequence[int], times: Times) -> list[int]:
-        self._search_count += 1
-        if self._search_count > SEARCHES_MAX:
+        if self._effort > EFFORT_MAX:
             message = "too many meetings need several rooms; correct fewer rooms, sections or dates at a time"
             raise CorrectionRefused(commands.BAD_FIELD, message)
         catalog, steps = self._catalog, [step for step in exam.steps if step.move.times.overlaps(times)]
@@ -121,7 +123,7 @@ class ExamSeating:
             is_free = not catalog.bits[room] & (~free | catalog.mask(kept))
             if is_free and not exam.rooms_without_new_features(catalog) >> room & 1:
                 kept.append(room)
-        return named + rooms_for_headcount(
+        rooms = rooms_for_headcount(
             catalog,
             free & catalog.rooms_open_to(exam.key[0]),
             exam.fit._replace(seats=exam.seats_during(times)),
@@ -129,3 +131,6 @@ class ExamSeating:
             kept,
             (exam.stored.asked_classrooms, exam.stored.asked_labs),
         )
+        self._effort += len(catalog.rooms) + _EFFORT_PER_CHOSEN_ROOM * (len(rooms) + 1)
+        self._effort += _EFFORT_PER_BUILDING * len(catalog.buildings) if rooms[1:] else 0
+        return named + rooms

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from itertools import accumulate
 from typing import Final
 
-from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
+from projections.rooms.domain.catalog import LAB, Catalog, Room
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.name_matching import name_sort_key
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available_rooms, best_fit, catalog_index, rooms_suitable_for
 
@@ -43,27 +44,38 @@ def rooms_for_headcount(
     suitable = available_rooms(catalog, free, fit._replace(seats=max(fit.seats, 1))) & (-1 if labs else ~lab_mask)
     of_own_kind = suitable & lab_mask if labs and not classrooms else suitable
     preferred = of_own_kind & rooms_suitable_for(catalog, Requirements(needs=fit.wishes))
-    if not labs and (large_enough := preferred & rooms_suitable_for(catalog, Requirements(seats=people))):
-        # Most groups fit in one room. Only the smallest such rooms matter, and sorting a large catalog is slow.
-        suitable = next(filter(None, (large_enough & ~rooms for rooms in (*catalog_index(catalog).with_seats, 0))))
-        preferred = of_own_kind = suitable
-    positions = {catalog.rooms[position]: position for position in (*positions_in(suitable), *kept)}
-    kept_rooms, kept_space = [catalog.rooms[position] for position in kept], catalog.mask(kept)
+    positions, kept_rooms = _positions_by_preference(catalog), [catalog.rooms[position] for position in kept]
+    apart = available_rooms(catalog, ~catalog.mask(kept), ANY)
     for mask in dict.fromkeys((preferred, of_own_kind, suitable)):
-        candidates = [catalog.rooms[position] for position in positions_in(mask)]
-        candidates.sort(key=lambda room: (room.kind == LAB, room.seats, name_sort_key(room.id)))
-        if single_room := next((room for room in candidates if room.seats >= people), None):
-            return [positions[single_room]]
-        others = [room for room in candidates if not catalog.bits[positions[room]] & kept_space]
+        if large_enough := mask & rooms_suitable_for(catalog, Requirements(seats=people)):
+            return [positions[_rooms_in(catalog, large_enough)[0]]]
+        others = _rooms_in(catalog, mask & apart)
         rooms = kept_rooms + fewest_rooms(catalog, others, people - total_seats(kept_rooms), near=kept_rooms)
         if total_seats(rooms) < people and kept:  # a kept room may block a joined room or parts with more seats
-            rooms = max(rooms, fewest_rooms(catalog, candidates, people), key=total_seats)
+            rooms = max(rooms, fewest_rooms(catalog, _rooms_in(catalog, mask), people), key=total_seats)
         if total_seats(rooms) >= people:
             break
     for room in sorted(rooms, key=lambda room: room.seats):
         if total_seats(rooms) - room.seats >= people:
             rooms.remove(room)
     return [positions[room] for room in rooms]
+
+
+@lru_cache(maxsize=16)
+def _positions_by_preference(catalog: Catalog) -> dict[Room, int]:
+    """Return each room's position: smallest first, labs last."""
+    rooms = {catalog.rooms[position]: position for position in catalog_index(catalog).everywhere.positions}
+    order = sorted(rooms, key=lambda room: (room.kind == LAB, room.seats, name_sort_key(room.id)))
+    return {room: rooms[room] for room in order}
+
+
+def _rooms_in(catalog: Catalog, mask: int) -> list[Room]:
+    return [room for room, position in _positions_by_preference(catalog).items() if mask >> position & 1]
+
+
+@lru_cache(maxsize=16)
+def _spaces(catalog: Catalog) -> dict[Room, int]:
+    return {room: catalog.bits[position] for room, position in _positions_by_preference(catalog).items()}
 
 
 def choose_by_fit(
@@ -83,7 +95,7 @@ def fewest_rooms(catalog: Catalog, candidates: Sequence[Room], people: int, near
     One building, which is that of the rooms in `near`, is preferred if it needs no additional room. `candidates` are
     in order of preference.
     """
-    spaces = dict(zip(catalog.rooms, catalog.bits, strict=True))
+    spaces = _spaces(catalog)
     if total_seats(largest := _largest_rooms(candidates, spaces, people)) < people:
         return list(largest)
     buildings: dict[str, list[Room]] = {}
@@ -96,7 +108,10 @@ def fewest_rooms(catalog: Catalog, candidates: Sequence[Room], people: int, near
 
     proposals = []
     for area in (*buildings.values(), candidates):
-        rooms = sorted(_largest_rooms(area, spaces, people), key=area.index, reverse=True)
+        if sum(sorted([room.seats for room in area])[-len(largest) :]) < people:
+            continue  # it would need an additional room
+        chosen = {room.id for room in (largest if area is candidates else _largest_rooms(area, spaces, people))}
+        rooms = [room for room in reversed(area) if room.id in chosen]
         if total_seats(rooms) < people:
             continue
         # Leave labs and the largest halls to others, as far as the spare seats allow.

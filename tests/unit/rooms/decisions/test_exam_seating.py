@@ -152,6 +152,13 @@ def test_rooms_of_other_faculties_are_never_chosen():
     assert term.close("A100").code == "NOT_FREE"
 
 
+def test_correction_that_would_occupy_the_primary_for_too_long_is_refused(monkeypatch):
+    monkeypatch.setattr("projections.rooms.decisions.exam_seating.EFFORT_MAX", 500)
+    term = ExamTerm("A100 A90 A80")
+    term.book("exam", 190)
+    assert "fewer rooms, sections or dates" in term.close("A100", allow_unplaced=True).reason
+
+
 def test_explanation_and_today_count_seats():
     term = ExamTerm("A300 A160 A100")
     for name, people in (("exam", 450), ("denied", 130), ("partial", 120)):
