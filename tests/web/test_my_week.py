@@ -117,6 +117,14 @@ def test_the_usual_room_is_not_marked_after_an_undone_swap(site, course, lecture
     assert lecturer.text("#day-2026-08-26").endswith(f"{other_room} instead of {course.room}")
 
 
+def test_a_meeting_that_was_moved_twice_names_its_usual_room(site, course, lecturer):
+    first, second = (f"A-{next(_numbers)}" for _ in range(2))
+    for rooms in ((course.room, first), (first, second)):
+        site.run("room", "move", *rooms, "--on", "2026-08-26", "--reason", "Leak")
+    lecturer.goto("/")
+    assert lecturer.text("#day-2026-08-26").endswith(f"{second} instead of {course.room}")
+
+
 def test_a_denied_class_is_shown_without_a_room_until_it_is_placed(site, course):
     import_row(site, f"Crowded,We 8-9,{course.room},eva@example.edu", code=1)
     lecturer = ProxyClient(site, "eva@example.edu")

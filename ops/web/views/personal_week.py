@@ -107,9 +107,9 @@ class PersonalWeek:
             return []
         for seq in reversed(_moves_in_force(booking, meeting)):
             former_rooms = _room_ids(booking.at(seq - 1), meeting)
-            if former_rooms and former_rooms != rooms:
-                # A class that left a room for the whole term, as when it was planned, has never met there.
-                return former_rooms if booking.owner or used_rooms.issuperset(former_rooms) else []
+            # A class that left a room for the whole term, as when it was planned, has never met there.
+            if former_rooms and former_rooms != rooms and (booking.owner or used_rooms.issuperset(former_rooms)):
+                return former_rooms
         return []
 
     def _former_meetings(self, booking: PersonalBooking) -> dict[Occurrence, str]:
