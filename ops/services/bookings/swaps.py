@@ -68,6 +68,8 @@ def find_swaps(
         new_room = catalog.rooms[target]
         for occupant in find_occupants(target) if new_room.kind == catalog.rooms[source].kind else ():
             other = history.booking(occupant.row)
+            if other.requirements.seats > catalog.rooms[source].seats and not other.requirements.earlier_seats:
+                continue  # most occupants of larger rooms fail here, and the checks below are slow
             occupied = other.dated_times(other.times_in(target))
             colliding = occupied.times & whole_meetings(other.hours, times)
             if not colliding or other.state != CONFIRMED or other.row == booking.row:

@@ -103,7 +103,9 @@ def _section_row(
         dismiss_url = f"{url}/descartar?volver=hoy" if section.is_denied else None
         if section.larger is not None:
             action, url = "move", f"{url}/cambiar?inscritos={section.fit.seats}"
-        elif swap and (own_swap := find_swap_for_crowded(history, overview, section, person.actor)):
+        elif swap and (
+            own_swap := swap if person.operator else find_swap_for_crowded(history, overview, section, person.actor)
+        ):
             swap, action, url = own_swap, "swap", _swap_url(section) or url
         elif section.room is not None and not section.free_rooms:
             action, url = "change", f"{url}/cambiar"
