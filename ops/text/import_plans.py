@@ -126,7 +126,9 @@ def could_spreading_help(preview: ListPreview) -> bool:
 def could_moves_help(preview: ListPreview) -> bool:
     """Return whether a section lacks seats, or a room although it fits one, and existing allocations could be moved."""
     causes = {shortage.cause for shortage in preview.unassigned_reasons.values()} - {Cause.NO_SUITABLE_ROOM}
-    is_crowded = any(row.too_small and row.times for row in preview.rows) and not preview.is_term_over
+    is_crowded = (
+        any(row.too_small and row.times and not row.unseated for row in preview.rows) and not preview.is_term_over
+    )
     return not preview.options.move and (is_crowded or (preview.may_move and bool(causes)))
 
 

@@ -145,6 +145,7 @@ def test_lost_room_is_replaced_from_today_unless_the_others_suffice(site, browse
     site.run("room", "undo", "--reason", "mistyped")
     page = browse("/hoy", language="en")
     page.click("Find a room")
+    assert "the same rooms, and" in page.text("#placed")
     page.submit()
     assert rooms_of(site, "Lost") == [["Annex", "East+West"]]
 

@@ -32,6 +32,7 @@ def test_preview_offers_to_spread_an_exam_without_a_room(site, browse, term):
     rows = b"Faculty,Course,Students,Date,Time\n1,Art,150,2026-10-20,9:00-11:00\n"
     page.upload("#archivo", Upload("exams.csv", rows))
     page.submit()
+    assert "spread them over several rooms" in page.text("a[href='#file-choices']")
     page.check("[name=repartir]")
     page.click(page.find("#update"))
     assert "The section gets a room" in page.text("main")

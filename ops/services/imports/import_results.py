@@ -289,7 +289,9 @@ class ImportReport:
     def _row_notes(self, first: PreviewRow, latest: PreviewRow, status: str) -> Iterator[str]:
         translate, calendar, request = self._translate, self.calendar, first.wish
         yield from clashes_in_words(first.clashes, translate)
-        if latest.too_small:
+        if latest.unseated:
+            yield translate("effects.unseated", rooms=join_with_and(latest.too_small, translate), count=latest.unseated)
+        elif latest.too_small:
             yield translate(
                 "imports.notes.too_small", rooms=join_with_and(latest.too_small, translate), count=len(latest.too_small)
             )

@@ -14,6 +14,7 @@ from ops.services.plans import Actor, CommandPlan
 from ops.text.translations import Translations
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.headcount import unseated_people
 from projections.rooms.domain.name_matching import find_similar_term
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import Requirements
@@ -103,19 +104,25 @@ def _unsuited_classes(
     """Yield a line for each class that loses needed seats or features. Shortages that it already has are omitted."""
     old = history.terms[term].catalog
     for section in PlacementQuery(history, term).sections:
-        problems = []
+        problems, old_rooms, new_rooms = [], {}, {}
         for old_id, when in section.placements:
             name = new_ids.get(old_id, old_id)
             remaining_times = when.times & when.calendar.days(today()) if when.calendar else when.times
             if name not in new.ids or not remaining_times:
                 continue
-            old_seats, seats = old.rooms[old.ids.index(old_id)].seats, new.rooms[new.ids.index(name)].seats
+            old_room, room = old.rooms[old.ids.index(old_id)], new.rooms[new.ids.index(name)]
+            old_seats, seats = old_room.seats, room.seats
+            old_rooms[old_room] = new_rooms[room] = remaining_times
             students = seats_during(section.fit, remaining_times, when.calendar)
             if 0 < seats < students and seats != old_seats:  # 0 is an unknown capacity
                 problems.append(translate("imports.room_too_small", room=name, students=students, seats=seats))
             for feature in section.fit.needs:
                 if _has_feature(old, old_id, feature) and not _has_feature(new, name, feature):
                     problems.append(translate("terms.lacks_feature", room=name, feature=feature))
+        headcount = history.booking_by_number(section.request).headcount
+        before, after = (max(unseated_people(headcount, rooms), default=0) for rooms in (old_rooms, new_rooms))
+        if after > before:
+            problems.append(translate("today.unseated", count=after, people=headcount))
         if problems:
             yield f"{section.name} ({'; '.join(problems)})"
 

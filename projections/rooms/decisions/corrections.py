@@ -509,6 +509,7 @@ class _CorrectionAttempt:
             values["people"] = people = step.section.headcount
             text = f"too few seats are free{requirements.times_suffix} for the {people} people of {program}"
             requirements = step.section.fit
+            text += f", in rooms with {requirements}" if str(requirements) else ""
         rooms = suitable_rooms(self._catalog, step.section.key[0], requirements, is_lab=step.move.as_lab)
         requests = PendingRequests(self._state, self._term, ignored=self.displaced_requests)
         unplaced_times = step.move.times if step.is_for_seats else NEVER

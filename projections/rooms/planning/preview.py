@@ -9,8 +9,9 @@ from functools import partial
 from typing import TypeAlias
 
 from projections.rooms.commands import ACCEPTED, Change
+from projections.rooms.decisions.booking_states import booking_from_state
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.headcount import times_without_enough_seats
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, shown_program
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
@@ -270,13 +271,23 @@ class ImportPreview:
             had = rooms_by_program[program] - own_room_count
             if had or too_small or outcome:
                 rows[index] = row._replace(had=had, too_small=tuple(too_small), times=outcome.hours if outcome else ())
+            if too_small and (unseated := self._unseated_people(key, term)):
+                rows[index] = rows[index]._replace(unseated=max(unseated))
             if result.status == ACCEPTED and not row.is_known and not row.is_amended:
                 rooms_by_program[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
 
     def _count_crowded(self, term: Term) -> int:
         outcomes, rooms = self._dry_run.state.confirmed_outcomes(term), term.catalog.rooms
-        keys = (key for key, each in outcomes if any(rooms[room].seats < each.fit.seats for room in each.positions))
+        keys = (
+            key
+            for key, each in outcomes
+            if each.fit.headcount or any(rooms[room].seats < each.fit.seats for room in each.positions)
+        )
         return sum(bool(self._rooms_too_small(key, term)) for key in keys)
+
+    def _unseated_people(self, key: TransactionKey, term: Term) -> dict[int, Times]:
+        remaining = date_scope(term.calendar, self._dry_run.since).times
+        return booking_from_state(self._dry_run.state, key).unseated_during(remaining)
 
     def _rooms_too_small(self, key: TransactionKey, term: Term, listed: Requirements | None = None) -> Sequence[str]:
         """Return the rooms that are too small for the current enrollment on the dates when the request has them."""
@@ -287,9 +298,7 @@ class ImportPreview:
         if not requirements.hours and listed is not None and outcome.now is None:
             requirements = listed
         rooms, remaining = term.catalog.rooms, date_scope(term.calendar, self._dry_run.since).times
-        if not (outcome.asked_classrooms or outcome.asked_labs):
-            meetings = requested_times(term.calendar, requirements.times) & remaining
-            lacking = times_without_enough_seats(requirements.headcount, term.catalog, placements, meetings)
+        if requirements.headcount and (lacking := union(self._unseated_people(key, term).values())):
             return [rooms[room].id for room, times, _ in placements if times.overlaps(lacking)]
         return [
             rooms[room].id

@@ -49,6 +49,7 @@ class UnpairedBooking(NamedTuple):
         ("held_room",),
         ("is_room_a_lab",),
         ("clashes",),
+        ("unseated",),
     ],
 )
 class PreviewRow(NamedTuple):
@@ -65,6 +66,7 @@ class PreviewRow(NamedTuple):
     is_amended: Whether that request gets the row's changed values.
     is_refused: Whether the row's change cannot be made. Nothing is sent for it, and its section keeps `former`.
     too_small: The rooms that it keeps although its enrollment exceeds their capacity.
+    unseated: The number of people of its headcount who have no seat in those rooms.
     has_other_features: Whether the row's features or preferences differ from those that its request keeps.
     seq: The event that decided its request, if `result` is final and there is no need to send it.
     changes, conflict, corrections, postponed, hand_bookings, other_lists: See `RowComparison`.
@@ -111,6 +113,7 @@ class PreviewRow(NamedTuple):
     held_room: HeldRoom | None = None
     is_room_a_lab: bool = False
     clashes: Sequence[Clash] = ()
+    unseated: int = 0
 
     @property
     def request(self) -> ImportedRequest:

@@ -17,6 +17,7 @@ from ops.commands.terminal.options import NAME
 from ops.commands.terminal.output import output_option, print_json, print_table
 from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
+from ops.config.time_zone import today
 from ops.errors import USAGE, OperationError
 from ops.services.bookings.placement_fields import non_empty_fields, placement_fields
 from ops.services.listings import viewed_day
@@ -35,7 +36,8 @@ from ops.text.why_not import explain_why_not
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, hour_texts, week_texts, weeks_in
 from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
-from projections.rooms.history.store import HELD, RequestHistory
+from projections.rooms.history.booking import Booking
+from projections.rooms.history.store import CONFIRMED, HELD, RequestHistory
 from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, build_explanation
 from projections.rooms.queries.request_schedules import (
     BookedTimes,
@@ -44,6 +46,7 @@ from projections.rooms.queries.request_schedules import (
     limited_closures,
     past_placements_of,
     schedule_of,
+    schedule_of_booking,
 )
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from projections.rooms.queries.room_status import CLOSED, SHARED, RoomStatusQuery
@@ -69,6 +72,7 @@ class ExplainedRequest(NamedTuple):
     attributions: Sequence[Mapping[str, Any]]
     was_confirmed: bool
     why_not: Sequence[tuple[RoomReason, str]]
+    unseated: int
 
 
 class Explanations(NamedTuple):
@@ -270,7 +274,14 @@ def _explain_request(
         attributions=people,
         was_confirmed=bool(history.booking_by_number(lifecycle.number).confirmed_seq),
         why_not=explain_why_not(history, lifecycle.number, other_room, translate) if other_room else (),
+        unseated=_count_unseated(history.booking_by_number(lifecycle.number)),
     )
+
+
+def _count_unseated(booking: Booking) -> int:
+    """Return the most people who lack a seat at a coming meeting, or at any if all are over."""
+    times = schedule_of_booking(booking, today()).when.times
+    return max(booking.to_state().unseated_during(times), default=0) if booking.state == CONFIRMED else 0
 
 
 def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
@@ -286,6 +297,8 @@ def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
             yield f"{title:<12} {len(rooms)}: {abbreviate_room_ids(rooms)}"
     if lifecycle.now is not None:
         yield f"now          {len(lifecycle.now)}: {abbreviate_room_ids(lifecycle.now) or '-'}"
+    if explanation.unseated:
+        yield f"seats        {translate('book.unseated', count=explanation.unseated)}"
     if (schedule := explanation.schedule).is_split:
         for phrase in placements_in_words(schedule.placements, schedule.unplaced, translate):
             yield f"dates        {printable_text(phrase)}"

@@ -1,9 +1,12 @@
-"""An exam that a closure displaced returns to its rooms only with enough seats."""
+"""An exam that a closure displaced returns to its rooms only with enough seats, and a shortage is reported."""
+
+from pathlib import Path
 
 import pytest
 
 from ops.web.mail.messages import draft_messages
-from tests.laws.campus import opened_campus, run_command
+from tests.laws.calls import make_call
+from tests.laws.campus import ROOM_LIST, opened_campus, run_command
 from tests.laws.laws import MAIL
 from tests.laws.timetable import read_timetable
 
@@ -56,3 +59,26 @@ def test_lecturer_is_told_how_many_have_no_seat(campus):
     change_room("close", "Large", "--move", "--allow-unplaced")
     drafts = draft_messages(campus.history, MAIL, campus.history.seq, campus.history.seq)
     assert "50 people have no seat" in drafts["owner:ana@example.edu"].body
+
+
+def test_room_list_and_explanation_count_the_people_whom_a_smaller_room_unseats(campus):
+    book(130)
+    Path("rooms.csv").write_text(ROOM_LIST.replace("Large,90", "Large,60"))
+    _, *output = run_command("term", "open", "T", "--rooms", "rooms.csv", "--yes")
+    assert "20 of 130 people have no seat" in "".join(output)
+    assert "20 people have no seat" in run_command("explain", "exam").stdout
+
+
+def test_import_counts_the_people_of_an_exam_that_has_outgrown_all_rooms(campus):
+    for people in (130, 200):
+        Path("exams.csv").write_text(f"Course,Date,Hours,Students\nOptics,2035-10-08,8:00-10:00,{people}\n")
+        _, *output = run_command("import", "exams.csv", "--faculty", 1, "--spread", "--move", "--yes")
+    assert "60 people have no seat" in "".join(output) and "One section of the term remains" in "".join(output)
+
+
+def test_seats_of_an_exam_in_named_rooms_are_explained(campus):
+    make_call("book_rooms", "", "exam", "Art 01", ["Small", "Medium"], {"seats": 70, "when": "2035-10-08 8-10"})
+    assert "headcount=85" in run_command("change", "exam", "--seats", 85).stderr
+    change_room("undo")
+    assert run_command("change", "exam", "--detail", "headcount=85").status == 0
+    assert run_command("today", "-o", "json").rows == []

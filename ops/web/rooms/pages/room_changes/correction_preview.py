@@ -92,6 +92,7 @@ class AffectedSectionRow(NamedTuple):
     alternatives: Sequence[Room]
     changes: Sequence[str]
     lost_rooms: str | None
+    only_adds_rooms: bool
 
 
 def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[PageRoute]:
@@ -394,4 +395,5 @@ def _affected_section_rows(
             else pending_correction.alternatives.get(key, ()),
             list(schedule_changes_in_words(section, translate)),
             lost_rooms,
+            only_adds_rooms=bool(section.room_changes and not old_rooms),
         )
