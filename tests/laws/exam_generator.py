@@ -9,7 +9,7 @@ from tests.laws.generator import Generator
 
 WEIGHTS = {
     "import_list": 4, "book_exam": 2, "spread_exam": 3, "resize_exam": 2, "resize_spread": 2, "reschedule": 2,
-    "move_room": 1, "cancel": 2, "restore": 4, "close_room": 4, "reopen_room": 3, "accept_offer": 4,
+    "move_room": 1, "cancel": 3, "restore": 6, "close_room": 4, "reopen_room": 3, "accept_offer": 4,
     "undo_correction": 1.5, "undo_import": 1,
 }  # fmt: skip
 
@@ -27,4 +27,7 @@ class ExamGenerator(Generator):
         return f"{LAST_DAY - timedelta(4)} {self.random.choice(('8:00-10:00', '10:00-12:00', '14:00-16:00'))}"
 
     def _values(self, kind, story, targets):
-        return super()._values(kind, story, targets) | {"size": self.random.choice((25, 45, 60, 75, 75, 100, 130, 160))}
+        values = super()._values(kind, story, targets)
+        # The command releases an exam for good, so most cancellations must come from the page to be restorable.
+        values["by_page"] |= kind == "cancel" and self.random.random() < 0.7
+        return values | {"size": self.random.choice((25, 45, 60, 75, 75, 100, 130, 160))}

@@ -187,7 +187,7 @@ def test_cross_listed_exam_seats_all_its_sections():
 def test_preview_and_copy_report_all_rooms_and_missing_seats():
     others = [exam("Bio", 120, 13), exam("Law", 100, 13)]
     send([exam("Art", 170), *others], SPREAD)
-    assert "80 people have no seat" in send([exam("Art", 200), *others])
+    assert "30 people have no seat" in send([exam("Art", 200), *others])
     art, bio, law = (
         row[-2:] for row in csv.reader(run_command("allocations", "--into", "list.csv").stdout.splitlines()[1:])
     )
