@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from ops.text.dates import dates_in_words, requested_times_in_words
-from ops.text.meeting_times import hours_with_full_day_names
+from ops.text.meeting_times import hours_with_full_day_names, join_with_and
 from ops.text.room_ranges import TO, abbreviate_room_ids
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import positions_in
@@ -16,7 +16,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.request_schedules import limited_closures
 from projections.rooms.queries.room_uses import uses_in_other_terms
-from projections.rooms.queries.shortfalls import BlockedRooms, Remedy
+from projections.rooms.queries.shortfalls import BlockedRooms, Remedy, RemedyKind
 
 BLOCKERS_MAX: Final = 4
 """The maximum number of lines for one group of rooms."""
@@ -88,7 +88,9 @@ def remedy_in_words(remedy: Remedy, translate: Translations) -> str:
     return translate(
         f"shortfall.{remedy.kind}",
         count=len(remedy.rooms),
-        rooms=abbreviate_room_ids(remedy.rooms),
+        rooms=join_with_and(remedy.rooms, translate)
+        if remedy.kind == RemedyKind.SEVERAL_ROOMS
+        else abbreviate_room_ids(remedy.rooms),
         hours=hours_with_full_day_names(remedy.hours, translate),
         feature=remedy.feature,
         other=remedy.other,

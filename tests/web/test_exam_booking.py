@@ -207,6 +207,7 @@ def test_denied_exam_is_offered_several_rooms_and_keeps_its_lecturers(site, brow
     site.run("import", path, "--faculty", 1, "--yes", code=1)
     page = browse("/hoy?ver=no_room", language="en")
     page.click("Find a room")
+    assert "Hall and Annex" in page.text("#remedies")
     page.click("Book 2 rooms")
     page.submit()
     assert "Total seats: 500" in page.text("#meeting") and "ana@example.edu" in page.text("main")
