@@ -219,7 +219,7 @@ def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
         site.run("request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1", *options)
     page = browse("/periodos")
     row = page.find("tr", "2031-1")
-    assert row.texts("td.num") == ["440", "2"]
+    assert row.texts("td.num") == ["440", "2 · Ocupación"]
     page.click(row.link("Cerrar"))
     assert "asignación de 2 aulas. 2 grupos tienen aulas por horas." in page.text("main")
     check_look(page, "close-term")
