@@ -28,6 +28,6 @@ class ExamGenerator(Generator):
 
     def _values(self, kind, story, targets):
         values = super()._values(kind, story, targets)
-        # The command releases an exam for good, so most cancellations must come from the page to be restorable.
+        # Only an exam that was cancelled on the page can be restored, so favor the page.
         values["by_page"] |= kind == "cancel" and self.random.random() < 0.7
         return values | {"size": self.random.choice((25, 45, 60, 75, 75, 100, 130, 160))}

@@ -17,7 +17,7 @@ from projections.rooms.domain.placements import Move, Placements, apply_moves
 from projections.rooms.policies.fewest_rooms import rooms_for_headcount
 
 EFFORT_MAX: Final = 500_000
-"""Maximum work for one correction, in rooms compared. The primary answers nobody else meanwhile."""
+"""Maximum work for one correction, in rooms compared. It blocks all other requests while it runs."""
 
 _EFFORT_PER_CHOSEN_ROOM: Final = 100
 _EFFORT_PER_BUILDING: Final = 25
