@@ -35,6 +35,12 @@ def rooms_of(site, title):
     return [sorted(row["classrooms"]) for row in site.rows("allocations") if row["program"] == title]
 
 
+def problems_on_today(page, kind, title):
+    """Return the rows about one booking. Other tests leave their problems in the same term."""
+    page.goto(f"/hoy?ver={kind}")
+    return page.find_all(f"#{kind} li" if page.count(f"#{kind} .rows") else f"#{kind}", title)
+
+
 def test_proposal_is_changed_and_booked_by_keyboard(site, visit):
     form = visit("/pedir/aula?titulo=Final&fecha=2026-10-19&desde=14:00")
     form.locator("#personas").press_sequentially("450")
@@ -141,10 +147,12 @@ def test_lost_room_is_replaced_from_today_unless_the_others_suffice(site, browse
     site.run("room", "reopen", "East", "West", "--no-return", "--reason", "dry")
     [exam] = (row["transaction_id"] for row in site.rows("allocations") if row["program"] == "Lost")
     site.run("change", exam, "--detail", "headcount=200")
-    assert not browse("/hoy", language="en").links("Find a room")
-    site.run("room", "undo", "--reason", "mistyped")
     page = browse("/hoy", language="en")
-    page.click("Find a room")
+    assert not problems_on_today(page, "over_capacity", "Lost")
+    assert not problems_on_today(page, "no_room_on_some_dates", "Lost")
+    site.run("room", "undo", "--reason", "mistyped")
+    [problem] = problems_on_today(page, "no_room_on_some_dates", "Lost")
+    page.click(problem.link("Find a room"))
     assert "the same rooms, and" in page.text("#placed")
     page.submit()
     assert rooms_of(site, "Lost") == [["Annex", "East+West"]]
@@ -205,8 +213,9 @@ def test_denied_exam_is_offered_several_rooms_and_keeps_its_lecturers(site, brow
     rows = "Course,Date,Hours,Students,accounts\nOptics,2026-11-09,9:00-12:00,450,ana@example.edu\n"
     (path := tmp_path / "exams.csv").write_text(rows)
     site.run("import", path, "--faculty", 1, "--yes", code=1)
-    page = browse("/hoy?ver=no_room", language="en")
-    page.click("Find a room")
+    page = browse("/hoy", language="en")
+    [problem] = problems_on_today(page, "no_room", "Optics")
+    page.click(problem.link("Find a room"))
     assert "Hall and Annex" in page.text("#remedies")
     page.click("Book 2 rooms")
     page.submit()
@@ -219,9 +228,11 @@ def test_today_leads_to_the_swap_that_seats_a_grown_class(site, browse):
         options = "--when", "Nov 11 9-10", "--seats", 290 if name == "Shrunk" else 190, "--transaction-id", name
         site.run("request", name, 1, 0, "--faculty", 1, *options)
     site.run("change", "Grown", "--seats", 280)
-    assert "swap" not in browse("/hoy?ver=over_capacity", language="en").text("main")
+    page = browse("/hoy", language="en")
+    [problem] = problems_on_today(page, "over_capacity", "Grown")
+    assert "swap" not in problem.text()
     site.run("change", "Shrunk", "--seats", 150)
     assert any("could swap with Shrunk in Hall (300 seats)" in row["detail"] for row in site.rows("today"))
-    page = browse("/hoy?ver=over_capacity", language="en")
-    page.click("Swap")
+    [problem] = problems_on_today(page, "over_capacity", "Grown")
+    page.click(problem.link("Swap"))
     assert "Shrunk" in page.text("main") and "/mover" in str(page.url)
