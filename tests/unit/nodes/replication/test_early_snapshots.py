@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from contextlib import closing
 from types import SimpleNamespace
 
@@ -96,6 +97,9 @@ def test_the_size_of_the_written_snapshots_delays_the_next_ones(server, clock, m
         server.log.close()
         server.snapshots = server.new_manager()
         server.snapshots.open_log().close()
+        for thread in threading.enumerate():
+            if thread.name == "log-verifier":
+                thread.join()  # or it reports the deleted log in the captured output of a later test
     with closing(server.snapshots):
         commit_and_pause(server, clock, 12 + size - 1, 3_600)
         assert server.snapshots._writer_process is None
