@@ -34,7 +34,7 @@ COLUMNS = ("number", "time", "author", "kind", "text")
 def trace(group: str | None, author: str | None, directory: Path, output: str) -> None:
     """Show all messages and adverts ever sent to GROUP, read from two of the chat's five message stores.
 
-    Without GROUP, show those of every group. Announcements of rooms and terms are not stored, so they are not shown.
+    Without GROUP, show those of every group. Announcements of rooms and terms have the author aulario.
 
     \b
     Examples:

@@ -47,7 +47,7 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
         paths.setdefault(API_PATH + endpoint.path, {})[endpoint.method.lower()] = operation
     return {
         "openapi": "3.1.0",
-        "info": {"title": "Aulario", "version": _VERSION, "description": "Room allocation. Every write is idempotent."},
+        "info": {"title": "Aulario", "version": _VERSION, "description": "Room allocation."},
         "security": [{"token": []}],
         "paths": paths,
         "components": {"schemas": components, "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}}},

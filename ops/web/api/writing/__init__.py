@@ -1,1 +1,1 @@
-"""The routes that change allocations. Each is idempotent, and returns only once its event can be read."""
+"""The routes that change allocations. Each returns only once its event can be read."""
