@@ -1,7 +1,14 @@
-"""`python -m tests.bench.busy_pages`: response times of the web interface with a large term, under two kinds of load.
+"""Measure response times of the web interface with a large term, under two kinds of load.
 
 First, one user visits the everyday pages while another downloads exports of the whole term. Then many pages are open
 while a file is imported in the browser. With `--against`, another checkout takes turns on a copy of the same log.
+
+Print the medians of the rounds. Each round starts a cluster on a new copy of the log.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+With 30 000 sections, the slowest everyday page takes 0.2 s during an export. While 3 000 sections are imported and 300
+pages are open, the median response takes 0.3 s, and a page shows a change after about 1 s.
 """
 
 from __future__ import annotations
@@ -104,7 +111,7 @@ class Browser:
         return response
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--against", type=click.Path(exists=True, file_okay=False, path_type=Path), help="An older checkout.")
 @click.option("--sections", default=30_000, type=click.IntRange(1_500, 30_000), show_default=True)
 @click.option("--imported", default=3_000, show_default=True, help="Sections in the imported file.")
@@ -112,7 +119,6 @@ class Browser:
 @click.option("--seconds", default=20.0, show_default=True, help="Stop measuring an import after this long.")
 @click.option("--rounds", default=3, show_default=True)
 def busy_pages(against: Path | None, sections: int, imported: int, pages: int, seconds: float, rounds: int) -> None:
-    """Print the medians of the rounds. Each round starts a cluster on a new copy of the log."""
     checkouts = [HERE] if against is None else [against.resolve(), HERE]
     results: list[list[Round]] = [[] for _ in checkouts]
     with TemporaryDirectory(prefix="aulario-bench-") as root:

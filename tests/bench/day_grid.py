@@ -1,4 +1,11 @@
-"""`python -m tests.bench.day_grid`: the web server's processor time for the day grid and the dated week."""
+"""Measure the web server's processor time for the day grid and the dated week.
+
+Print the median and maximum of each page over five weekdays. The first request after a start is included.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+With 2 000 rooms and 30 000 sections, the day grid takes 0.07 s, and a search in it 0.3 s.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +38,7 @@ MONDAY: Final = "2026-10-19"
 """The first day of week 8."""
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--sections", default=30_000, type=click.IntRange(150, 30_000), show_default=True)
 @click.option(
     "--dir", "directory", type=click.Path(exists=True, path_type=Path), help="Measure this stopped cluster instead."
@@ -39,7 +46,6 @@ MONDAY: Final = "2026-10-19"
 @click.option("--monday", type=click.DateTime(["%Y-%m-%d"]), default=MONDAY, help="The week to show.")
 @click.option("--room", default=room_id(3), show_default=True, help="The room whose week is shown.")
 def day_grid(sections: int, directory: Path | None, monday: date, room: str) -> None:
-    """Print the median and maximum of each page over five weekdays. The first request after a start is included."""
     days = [f"{monday + timedelta(offset):%Y-%m-%d}" for offset in range(5)]
     pages = {
         "day grid": "/aulas?",

@@ -1,8 +1,25 @@
-"""`python -m tests.bench.digest_cost`: what state digests add to latency, and what they cost in memory.
+"""Measure what state digests add to latency, and what they cost in memory.
 
 Two clusters differ by more than the digests cost, so one cluster computes them in every other second, and the
 latencies of both kinds of seconds are compared. That is up to 30 times the real rate; the result for the real rate
 weights the two samples accordingly. The command prints figures and asserts none.
+
+Measure latency with and without state digests. With the defaults this takes about four minutes.
+
+p50_ms and p99_ms are without digests. The ratios compare one digest a minute with none; the while_hashing ratios
+compare only the seconds in which digests were enabled. The second table has the longest fork pause, and the child's
+processor time and private memory for the largest state.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+In a second in which a server computes a digest, the 99th percentile of latency is about 60 % higher, with 50 requests
+in flight. That happens once a minute, so the overall 99th percentile rises by less than 1 %. With 180 000 events, the
+server pauses for 10 ms to fork, and the child needs 0.13 s of processor time and 48 MB.
+
+\b
+Examples:
+  python -m tests.bench.digest_cost
+  python -m tests.bench.digest_cost --in-flight 50 --runs 1 --seconds 10
 """
 
 from __future__ import annotations
@@ -77,23 +94,12 @@ class SlicedLoad(Generator):
         return super()._turn(more=more)
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--in-flight", "in_flight", default="1,50,500", show_default=True, help="Loads, separated by commas.")
 @click.option("--seconds", default=30.0, show_default=True, help="Maximum length of one run.")
 @click.option("--runs", default=2, show_default=True, help="Runs of each load, on a new cluster each.")
 @output_option(TABLE, JSON)
 def digest_cost(in_flight: str, seconds: float, runs: int, output: str) -> None:
-    """Measure latency with and without state digests. With the defaults this takes about four minutes.
-
-    p50_ms and p99_ms are without digests. The ratios compare one digest a minute with none; the while_hashing ratios
-    compare only the seconds in which digests were enabled. The second table has the longest fork pause, and the child's
-    processor time and private memory for the largest state.
-
-    \b
-    Examples:
-      python -m tests.bench.digest_cost
-      python -m tests.bench.digest_cost --in-flight 50 --runs 1 --seconds 10
-    """
     latencies, states = [], []
     for load in map(int, in_flight.split(",")):
         samples = Samples()

@@ -1,6 +1,8 @@
-"""`python -m tests.bench.door_signs`: the cost of door signs that poll /api/day. It prints figures and asserts none.
+"""Measure the cost of door signs that poll /api/day. It prints figures and asserts none.
 
 Each sign shows its own room and sends the last ETag. The share of a core includes the web process's log readers.
+
+Measure the web process while signs poll, with an idle log, with new requests, and reconnecting each time.
 """
 
 from __future__ import annotations
@@ -42,13 +44,12 @@ class Sign:
         return int(response.status)
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--signs", "sign_count", type=click.IntRange(2, 900), default=300, show_default=True)
 @click.option("--interval", type=click.FloatRange(1, 60), default=10, show_default=True, help="Seconds between polls.")
 @click.option("--rounds", type=click.IntRange(1), default=3, show_default=True, help="Polls per sign and measurement.")
 @output_option(TABLE, JSON)
 def door_signs(sign_count: int, interval: float, rounds: int, output: str) -> None:
-    """Measure the web process while signs poll, with an idle log, with new requests, and reconnecting each time."""
     with (
         TemporaryDirectory(prefix="aulario-bench-") as root,
         running_api(Path(root) / "c", "--faculties", 1, "--profile", "slow") as api,

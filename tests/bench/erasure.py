@@ -1,4 +1,12 @@
-"""`python -m tests.bench.erasure`: `aulario erase` on ten years of a university's log, against `aulario replay`."""
+"""Measure `aulario erase` on ten years of a university's log, against `aulario replay`.
+
+Erase 1 and 100 instructors from one server's log. Processor time and memory include every process.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+Erasing one person takes 2.3 times as long as a replay, and 1.1 times as much memory. Erasing 100 people takes 15 %
+longer than erasing one.
+"""
 
 from __future__ import annotations
 
@@ -25,10 +33,9 @@ from tests.bench.replay import PR_SET_CHILD_SUBREAPER, REPLAY, measure_command
 from tests.bench.sizing import _create
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--cluster", type=click.Path(exists=True, path_type=Path), help="Copy this one instead of generating it.")
 def bench(cluster: Path | None) -> None:
-    """Erase 1 and 100 instructors from one server's log. Processor time and memory include every process."""
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = shutil.copytree(cluster, Path(root, "c")) if cluster else _create(Path(root), 3_000, years=10)

@@ -1,4 +1,12 @@
-"""`python -m tests.bench.my_week`: the web server's processor time for *My week* and a personal feed."""
+"""Measure the web server's processor time for *My week* and a personal feed.
+
+Print the mean over 40 lecturers, including the time of forked workers. No feed is cached.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+With 30 000 sections and 3 000 lecturers, the page and the feed each take about 10 ms. A denied class makes the page
+slower.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +30,10 @@ from tests.web.site import Site
 SAMPLES: Final = 40
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--sections", default=30_000, type=click.IntRange(150, 30_000), show_default=True)
 @click.option("--lecturers", default=3_000, type=click.IntRange(SAMPLES + 1), show_default=True)
 def measure(sections: int, lecturers: int) -> None:
-    """Print the mean over 40 lecturers, including the time of forked workers. No feed is cached."""
     settings = {"AULARIO_NOW": f"{MONDAY} 09:00", "AULARIO_TERM": TERM}
     os.environ |= settings
     with TemporaryDirectory(prefix="aulario-bench-") as root:

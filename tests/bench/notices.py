@@ -1,4 +1,11 @@
-"""`python -m tests.bench.notices`: the processor time to find the notices of imports into a large term."""
+"""Measure the processor time to find the notices of imports into a large term.
+
+One section in 20 has no room. Changed sections get new hours, and one in 10 of them needs a new request.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+Finding whom to mail about an import that moves a tenth of 30 000 sections takes 1.4 s, in a worker process.
+"""
 
 from __future__ import annotations
 
@@ -45,11 +52,10 @@ for first, last in ranges:
 CHANGED_SHARES: Final = {"first import": 1.0, "1 % changed": 0.01, "10 % changed": 0.1}
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.option("--sections", default=30_000, type=click.IntRange(150, 30_000), show_default=True)
 @against_option
 def measure(sections: int, against: Path | None) -> None:
-    """One section in 20 has no room. Changed sections get new hours, and one in 10 of them needs a new request."""
     times, counts = defaultdict(list), {}
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         Path(root, "log").write_bytes(pickle.dumps(_import_lists(sections)))

@@ -1,6 +1,20 @@
-"""`python -m tests.bench.pauses`: the longest pause of the primary for each type of request.
+"""Measure the longest pause of the primary for each type of request.
 
 A pause is the processor time of deciding one command and applying its events.
+
+Print the milliseconds of each command in its fastest round.
+
+The primary answers no other request during a pause.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+\b
+with 30 000 sections                  20 meeting times  500 meeting times
+request, release or move one booking  1 to 4 ms         2 to 5 ms
+refuse a move, naming the occupant    11 ms             11 ms
+change the term's dates               15 ms             34 to 39 ms
+replace the term's rooms              29 to 36 ms       29 to 37 ms
+close a building, with 1 200 moves    160 ms            330 ms
 """
 
 from __future__ import annotations
@@ -224,7 +238,7 @@ def _print_pause(campus: Campus, case: Case) -> None:
     os._exit(0)
 
 
-@click.command(epilog="\b\n" + "\n".join(f"{name}: {text}" for name, text in VARIANTS.items()))
+@click.command(help=__doc__, epilog="\b\n" + "\n".join(f"{name}: {text}" for name, text in VARIANTS.items()))
 @against_option
 @click.option("--sections", "sizes", type=click.IntRange(3_000, 30_000), multiple=True, default=(3_000, 30_000))
 @click.option("--variant", "variants", type=click.Choice(list(VARIANTS)), multiple=True, default=list(VARIANTS))
@@ -238,7 +252,6 @@ def _print_pause(campus: Campus, case: Case) -> None:
 def bench(
     against: Path | None, sizes: Sequence[int], variants: Sequence[str], rounds: int, states: Path | None, child: bool
 ) -> None:
-    """Print the milliseconds of each command in its fastest round."""
     if child and states:
         gc.disable()  # servers freeze their long-lived objects, so they do not pay for collecting them either
         campus = load_campus(sizes[0], variants[0], states)

@@ -1,7 +1,38 @@
-"""`python -m tests.bench.plan DIRECTORY`: the results, processor time and memory of the room planner on real lists.
+"""Measure the results, processor time and memory of the room planner on real lists.
 
 DIRECTORY holds pairs of files: `NAME.csv` with sections and `NAME-rooms.csv` with rooms. Every figure about a plan is
 counted from its rooms, after checking them against the server's own rules.
+
+Plan five scenarios of each list in DIRECTORY in both modes, then the longest list and ten copies of it.
+
+The planner has no time limit. Each list is planned with all, 90 % and 80 % of its rooms. The first two scenarios are
+repeated with enrollments 10 % higher ("+10 %"). A section that fits in no room is not counted.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+The last three columns count the sections left without a room. The figures are for the timetables of five universities,
+which are not part of this repository. The table omits the 11 scenarios in which row order serves every section, and
+three more of Udine's, where planning also gains nothing.
+
+\b
+list      scenario                  sections  in row order  by default        --ignore-order
+ISCTE     90 %                      1 457     6             4                 4
+          80 %                      1 457     57            41                31 (at least 28)
+          +10 %                     1 457     1             0                 0
+          90 %, +10 %               1 457     14            5                 5
+St. Olaf  90 %, +10 %               672       1             1                 1
+Udine     80 %                      283       12            12                12
+Univalle  all rooms                 400       18            0                 0
+          90 %                      400       21            0                 0
+          80 %                      400       28            11 (at least 10)  10
+          all rooms or 90 %, +10 %  388       26            6                 6
+
+The planner proves each result optimal, except the two that show its bound in parentheses. The planner prefers keeping
+a course in one building to filling seats. With all of ISCTE's rooms, the number of courses in several buildings falls
+from 234 to 8, while empty seat-hours rise from 47 000 to 75 000.
+
+Planning ISCTE with all its 99 rooms takes 0.3 s of processor time and 44 MB, and its slowest scenario 1.7 s. A list
+ten times that size takes 8.3 s and 55 MB.
 """
 
 from __future__ import annotations
@@ -62,10 +93,9 @@ class Quality(NamedTuple):
     split_courses: int
 
 
-@click.command()
+@click.command(help=__doc__)
 @click.argument("directory", type=click.Path(exists=True, file_okay=False, path_type=Path))
 def bench(directory: Path) -> None:
-    """Plan five scenarios of each list in DIRECTORY in both modes, then the longest list and ten copies of it."""
     names = sorted(path.name.removesuffix("-rooms.csv") for path in directory.glob("*-rooms.csv"))
     lists = {name: _read(directory, name) for name in names if (directory / f"{name}.csv").exists()}
     if not lists:

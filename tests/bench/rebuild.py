@@ -1,7 +1,11 @@
-"""`python -m tests.bench.rebuild`: measure how long the primary blocks to rebuild its state after a failed event.
+"""Measure how long the primary blocks to rebuild its state after a failed event.
 
 An event fails when the application's `evolve` method raises. The benchmark runs the rooms application in one process
 with the log in memory, and prints CPU time. A real server also reads the snapshot from disk and verifies it.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+With 100 000 transactions in open terms, a rebuild takes 0.6 s.
 """
 
 from __future__ import annotations
@@ -77,6 +81,7 @@ def measure(transactions: int) -> tuple[int, float]:
     return node.fold.seq, seconds
 
 
+@click.command(help=__doc__)
 def main() -> None:
     gc.disable()  # a server scans each object only once
     for transactions in 1_000, 10_000, 100_000, 300_000:

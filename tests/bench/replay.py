@@ -1,4 +1,9 @@
-"""`python -m tests.bench.replay`: elapsed time, processor time and peak memory of reading a whole log."""
+"""Measure elapsed time, processor time and peak memory of reading a whole log.
+
+Read ten years of a university's log. Processor time and memory include every process of the command.
+
+It measures `replay` with and without `--quick`, `log verify`, `log export` and `events()`.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +58,7 @@ class Measurement(NamedTuple):
         return f"{self.elapsed_s:.1f} s elapsed, {self.processor_s:.1f} s of processor time, {self.megabytes:.0f} MB"
 
 
-@click.command()
+@click.command(help=__doc__)
 @against_option
 @click.option("--sections", default=3_000, type=click.IntRange(1_500, 30_000), show_default=True, help="Per term.")
 @click.option(
@@ -71,7 +76,6 @@ class Measurement(NamedTuple):
 )
 @click.option("--rounds", default=1, show_default=True)
 def bench(against: Path | None, sections: int, log: Path | None, variants: Sequence[str], rounds: int) -> None:
-    """Read ten years of a university's log. Processor time and memory include every process of the command."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         if log is None:
             log = _create(Path(root), sections, years=10) / "server-b"

@@ -1,5 +1,18 @@
 """Compare Aulario with PostgreSQL and with another checkout, in interleaved rounds. See docs/internals/performance.md.
 
+Each measurement sends 1 000 requests to warm up, then 10 000 for the rate, and then 200 one at a time. Processor time
+covers the client and every server process. It runs until the snapshots and digests that the load started are finished,
+or until both PostgreSQL servers have written a checkpoint.
+
+The benchmark fails if a room is booked twice, a section misses a smaller free room, or the systems' percentages of
+granted requests differ by more than one point.
+
+Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
+
+On the direct path, about half of the processor time goes to the primary. The rest is divided about equally among the
+client, the backup, and the processes for snapshots and digests. On the path through faculties, the faculties take a
+quarter of the time.
+
 \b
 Examples:
   python -m tests.bench.comparison --against ../release --python /usr/bin/python3
