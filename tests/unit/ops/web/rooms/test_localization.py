@@ -181,6 +181,7 @@ def overtaken_releases():
 
 def test_every_reason_code_is_documented_with_its_values():
     page = (REPOSITORY / "docs/reference/zeromq.md").read_text(encoding="utf-8")
+    page += (REPOSITORY / "docs/internals/server-protocol.md").read_text(encoding="utf-8")
     replies = *refused_dates(), *refused_by_other_bookings(), *overtaken_releases()
     reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
