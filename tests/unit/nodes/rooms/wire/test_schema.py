@@ -1,4 +1,4 @@
-"""The wire schema, message by message (docs/reference/zeromq.md)."""
+"""The wire schema, message by message (docs/internals/server-protocol.md)."""
 
 from __future__ import annotations
 
