@@ -1,4 +1,4 @@
-"""`python -m tests.bench.changed_meetings`: the manual's report of changed meetings, on a generated log."""
+"""Measure the manual's report of changed meetings, on a generated log."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ TERM, DAY = "2026-2", "2026-10-12"
 TIMES = [f"MO {hour}:00-{hour + 1}:00" for hour in range(10, 20)]
 
 
-@click.command()
+@click.command(help=__doc__)
 @against_option
 @click.option("--changes", default=1_000, show_default=True, help="The sections, each with one cancelled meeting.")
 @click.option("--rounds", default=3, show_default=True)
