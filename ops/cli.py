@@ -92,7 +92,7 @@ VERBS = {
     "sim": _LazyCommand("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
     "status": _LazyCommand("ops.commands.cluster.status:status", "Show the status of every process of a cluster."),
     "switchover": _LazyCommand(
-        "ops.commands.cluster.switchover:switchover", "Change the primary without failing a request."
+        "ops.commands.cluster.switchover:switchover", "Hand the primary role to another server."
     ),
     "term": _LazyCommand("ops.commands.rooms.terms.term_command_group:term", "List, open, choose and close terms."),
     "today": _LazyCommand(

@@ -30,7 +30,7 @@ class Refused(Error):
 
 
 class UnknownOutcome(Error):
-    """The call may have taken effect. It is safe to repeat it with `id`, and with `change_id` if that is not None."""
+    """The call may have taken effect. Repeat it with `id`, and with `change_id` if that is not None."""
 
     def __init__(self, message: str, id: str = "", change_id: str | None = None) -> None:
         super().__init__(message)

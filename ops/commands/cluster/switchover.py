@@ -32,7 +32,7 @@ The primary ignores it if no other server may take over yet, for example because
 @directory_option
 @config_option
 def switchover(directory: Path, config_file: Path | None) -> None:
-    """Make another server the primary without failing any request. Run this on the current primary's machine.
+    """Make another server the primary. Run this on the current primary's machine.
 
     A primary that receives SIGTERM does the same before it exits.
 

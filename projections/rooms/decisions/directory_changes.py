@@ -1,7 +1,7 @@
 """Decide changes of the directory.
 
-Every change is idempotent, so a retry is recognized by its content and no transaction id is stored. Field formats are
-checked when the message is decoded.
+No transaction id is stored, so a retry is recognized only by its content, and a late retry can overwrite a newer
+change. Field formats are checked when the message is decoded.
 """
 
 from __future__ import annotations

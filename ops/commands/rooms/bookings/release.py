@@ -73,8 +73,8 @@ def release(
 
     On a machine with a server's log, the first eight characters of a UUID suffice, as `aulario allocations` shows them.
 
-    An operator may release any transaction; a faculty only its own. Repeating the command has no further effect, and
-    the transaction's original result does not change.
+    An operator may release any transaction; a faculty only its own. Repeating the command has no further effect,
+    unless the booking was restored in between. The transaction's original result does not change.
 
     Exit status 0 if the rooms are released, 1 if the release is refused, 3 if no primary was reached or the outcome is
     unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
