@@ -8,7 +8,7 @@ Print the medians of the rounds. Each round starts a cluster on a new copy of th
 Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
 
 With 30 000 sections, the slowest everyday page takes 0.2 s during an export. While 3 000 sections are imported and 300
-pages are open, the median response takes 0.3 s, and a page shows a change after about 1 s.
+pages are open, a page shows a change after about 1 s.
 """
 
 from __future__ import annotations

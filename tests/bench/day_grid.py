@@ -4,7 +4,7 @@ Print the median and maximum of each page over five weekdays. The first request 
 
 Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
 
-With 2 000 rooms and 30 000 sections, the day grid takes 0.07 s, and a search in it 0.3 s.
+With 2 000 rooms and 30 000 sections, a search in the day grid takes 0.3 s.
 """
 
 from __future__ import annotations

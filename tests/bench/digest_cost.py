@@ -4,7 +4,7 @@ Two clusters differ by more than the digests cost, so one cluster computes them 
 latencies of both kinds of seconds are compared. That is up to 30 times the real rate; the result for the real rate
 weights the two samples accordingly. The command prints figures and asserts none.
 
-Measure latency with and without state digests. With the defaults this takes about four minutes.
+With the defaults this takes about four minutes.
 
 p50_ms and p99_ms are without digests. The ratios compare one digest a minute with none; the while_hashing ratios
 compare only the seconds in which digests were enabled. The second table has the longest fork pause, and the child's
@@ -14,7 +14,7 @@ Results with Aulario 0.7.0 on two shared cores of a 2.4 GHz AMD EPYC:
 
 In a second in which a server computes a digest, the 99th percentile of latency is about 60 % higher, with 50 requests
 in flight. That happens once a minute, so the overall 99th percentile rises by less than 1 %. With 180 000 events, the
-server pauses for 10 ms to fork, and the child needs 0.13 s of processor time and 48 MB.
+server pauses for 10 ms to fork, and the child needs 0.13 s of processor time.
 
 \b
 Examples:

@@ -14,7 +14,8 @@ request, release or move one booking  1 to 4 ms         2 to 5 ms
 refuse a move, naming the occupant    11 ms             11 ms
 change the term's dates               15 ms             34 to 39 ms
 replace the term's rooms              29 to 36 ms       29 to 37 ms
-close a building, with 1 200 moves    160 ms            330 ms
+
+docs/internals/performance.md has the pause for closing a building.
 """
 
 from __future__ import annotations
