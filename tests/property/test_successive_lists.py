@@ -9,6 +9,7 @@ from collections import Counter
 from datetime import date, timedelta
 from random import Random
 from typing import NamedTuple
+from unittest.mock import ANY
 
 import pytest
 
@@ -23,6 +24,7 @@ DAYS = ("MO", "TU", "WE")
 SECTIONS = [f"{course} {group}" for course in ("Art", "Law", "Bio") for group in "AB"]
 HEADER = "CRN,Course,Section,Students,Hours,Weeks,Title,Needs,Classrooms,Room,Faculty\n"
 SERIES_WEEKS = ((1, 16), (1, 7), (5, 12), (9, 16))
+BESIDE_CLASSES = ("beside_classes", "yes")
 OPERATIONS = {
     "rename", "shorten", "add feature", "change room", "replace", "carry exception", "cancel", "reschedule",
     "change faculty", "place by hand", "undo",
@@ -259,10 +261,20 @@ class Story:
         self.done["replace"] += bool(previewed.replaced_allocations)
         self.done["carry exception"] += bool(previewed.exceptions)
 
+    def is_in_exam_list(self, row):
+        """Return whether a row is for one week, and no row of the list is for more than three."""
+        has_classes = any(other.weeks[1] - other.weeks[0] >= 3 for other in self.rows.values())
+        return row.weeks[0] == row.weeks[1] and not has_classes
+
     def check_row(self, name, row, result, before, after, *, is_unchanged):
         transaction_id = result.transaction_id
         if is_unchanged and transaction_id in before:
-            assert after[transaction_id] == before[transaction_id], "an unchanged row has changed its booking"
+            expected = before[transaction_id]
+            if self.is_in_exam_list(row) and BESIDE_CLASSES in expected.fit.origin:  # that list takes the exam over
+                origin = tuple(pair for pair in expected.fit.origin if pair != BESIDE_CLASSES)
+                revisions = [*expected.revisions, ANY]
+                expected = expected._replace(fit=expected.fit._replace(origin=origin), revisions=revisions)
+            assert after[transaction_id] == expected, "an unchanged row has changed its booking"
         if result.status != ACCEPTED:
             assert result.reason
             return

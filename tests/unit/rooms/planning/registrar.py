@@ -150,6 +150,7 @@ class Registrar:
         withdrawn_ids = {booking.transaction_id for booking in preview.withdrawn_bookings}
         names_before = self.names(without=withdrawn_ids)
         names_before -= {member.name for member in preview.missing_members if member.is_removed}
+        cancelled_before = {(section.name, day) for section in self.sections() for day in section.fit.cancelled}
         submission = BulkSubmission(preview.imported_requests, TERM, sender, preview, operator=principal(OPERATOR))
         submission.start()
         self.import_id = submission.import_id
@@ -158,6 +159,11 @@ class Registrar:
             assert submission.is_complete, (submission.mismatches, submission.move_refusal)
         assert not submission.mismatches
         is_renamed = any(change.field == "sections" for row in preview.rows for change in row.changes)
+        for section in self.sections():
+            # A replacement needs no room if all its meetings had already been cancelled.
+            cancelled = {(section.name, day) for day in section.fit.cancelled}
+            if section.fit.is_cancelled and cancelled and cancelled <= cancelled_before:
+                names_before -= set(section.names)
         assert names_before <= self.names() or is_renamed
         return preview
 
