@@ -224,6 +224,9 @@ class DirectoryLoad(RoomsLoad):
                     ),
                 )
             )
+            if approval.transaction_id != request.transaction_id:
+                # Unanswered requests stay pending for days, and would use up the faculty's small quota of holds.
+                yield Answer(request.transaction_id, ADDED_FACULTY, accept=False, attribution=lecturer)
 
     def _generate_instructor_commands(self, name: int) -> Script:
         """Cancel meetings of a class while the other interface gives it to a colleague. The audit checks who may."""
