@@ -38,14 +38,19 @@ def open_listeners(server: str, address: IpAddress | None, port: int) -> Iterato
         yield [stack.enter_context(open_listener(server, ip, port)) for ip in addresses]
 
 
-def open_listener(server: str, address: IpAddress, port: int) -> socket.socket:
+def open_listener(server: str, address: IpAddress, port: int, *, listen_later: bool = False) -> socket.socket:
+    """Return a listening socket. With `listen_later`, it refuses connections until the caller calls `listen`."""
     is_ipv6 = isinstance(address, IPv6Address)
     try:
-        listener = socket.create_server(
-            (str(address), port),
-            family=socket.AF_INET6 if is_ipv6 else socket.AF_INET,
-            dualstack_ipv6=is_ipv6 and address.is_unspecified and socket.has_dualstack_ipv6(),
-        )
+        with ExitStack() as on_error:
+            listener = on_error.enter_context(socket.socket(socket.AF_INET6 if is_ipv6 else socket.AF_INET))
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            if is_ipv6:
+                listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, not address.is_unspecified)
+            listener.bind((str(address), port))
+            if not listen_later:
+                listener.listen()
+            on_error.pop_all()
     except OSError as error:
         reason = os.strerror(error.errno or 0)
         if isinstance(error, PermissionError):

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from nodes.config.cluster import HOST, ClusterConfig, ConfigError, http_address
-from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
 from nodes.process.jobs import JobStatus
 from ops.cluster.diagnosis.process_causes import CERTIFICATE_WARNING_S
 from ops.cluster.listen_address import LOOPBACK, IpAddress, open_listener
@@ -107,5 +107,6 @@ def open_https_listener(
         yield None
         return
     certificate = ReloadingCertificate(config.web.certificate, config.web.key, interface.https_host)
-    with open_listener("the web server", address, interface.port) as listener:
+    # While the interface starts, a refused connection sends a client to another machine at once.
+    with open_listener("the web server", address, interface.port, listen_later=spans_machines(config)) as listener:
         yield HttpsListener(listener, certificate)

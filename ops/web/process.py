@@ -37,7 +37,7 @@ from ops.web.readiness import ReadinessMiddleware
 from ops.web.response_times import ResponseTimeMiddleware
 from ops.web.rooms.app import build_app
 from ops.web.security_middleware import with_proxy_scheme
-from ops.web.server import WebApp, build_asgi_app
+from ops.web.server import WebApp, build_asgi_app, compile_templates
 from ops.web.temporary_failures import TemporaryFailureMiddleware
 from ops.web.views.room_map import RoomMapBuilder
 
@@ -117,8 +117,8 @@ class _PriorityFormatter(logging.Formatter):
         return with_priority(record.levelname.lower(), super().format(record))
 
 
-def _listen_for_proxy(path: Path) -> socket.socket:
-    """Open the Unix socket for the university's proxy.
+def _bind_proxy_socket(path: Path) -> socket.socket:
+    """Bind the Unix socket for the university's proxy. It refuses connections until it is served.
 
     Anyone who can connect to it can claim to be any person; access is controlled by the permissions of its directory.
     Raises OSError.
@@ -134,7 +134,6 @@ def _listen_for_proxy(path: Path) -> socket.socket:
         reason = f"{path} does not have the group of its directory, so a proxy of that group cannot connect"
         command = shlex.join(["chmod", "g+s", str(path.parent)])
         sys.stderr.write(with_priority("warning", f"{reason}: run `{command}` and restart the web server") + "\n")
-    listener.listen()
     return listener
 
 
@@ -191,15 +190,17 @@ def serve(
     people = UserSessions(config, directory, FollowedGrantLog(config, follower))
     certificate = https.certificate if https else None
     hosts = [*config.web.hosts, *(certificate.names if certificate else ())]
-    app, hub = build_asgi_app(_build_apps(directory, config, follower), people, hosts)
-    # On one machine there is no other interface to try, so outdated pages are better than none.
+    parts = _build_apps(directory, config, follower)
+    app, hub = build_asgi_app(parts, people, hosts)
     has_peers = spans_machines(config)
-    app = ReadinessMiddleware(app, people, follower, lambda: has_peers and config.logged.is_active)
+    if has_peers:  # a standby serves its first page during a failover, and compiling it would block every request
+        compile_templates(parts)
+    app = ReadinessMiddleware(app, people, follower, config, has_peers)
     app = TemporaryFailureMiddleware(app, is_stopping=lambda: server.should_exit)
     app = timed_app = ResponseTimeMiddleware(app)
     if interface.socket is not None:
         app = with_proxy_scheme(app)
-        listeners = [*listeners, _listen_for_proxy(interface.socket)]
+        listeners = [*listeners, _bind_proxy_socket(interface.socket)]
     settings = uvicorn.Config(
         app,
         loop="asyncio",

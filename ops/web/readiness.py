@@ -10,7 +10,6 @@ that position. Otherwise a booking could vanish between its form and the redirec
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from email.utils import formatdate
 from typing import Final
 
@@ -20,7 +19,7 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from nodes.config.cluster import CHAT
+from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.oidc import CALLBACK_PATH
 from nodes.process.loop import read_clock
 from ops.cluster.grants.model import FEED_PATH
@@ -58,17 +57,22 @@ _UNPLANNED_FORMS: Final = (
 
 
 class ReadinessMiddleware:
-    """ASGI middleware. `refuses` returns whether grant holders have another interface to turn to."""
+    """ASGI middleware. `has_peers` is whether other machines have an interface too."""
 
-    def __init__(self, app: ASGIApp, people: UserSessions, follower: LogFollower, refuses: Callable[[], bool]) -> None:
-        self._app, self._user_sessions = app, people
-        self._follower, self._should_refuse = follower, refuses
+    def __init__(
+        self, app: ASGIApp, people: UserSessions, follower: LogFollower, config: ClusterConfig, has_peers: bool
+    ) -> None:
+        self._app = app
+        self._user_sessions = people
+        self._follower = follower
+        self._config = config
+        self._has_peers = has_peers
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan" or scope["path"] == sessions.STATUS or scope["path"].startswith("/static/"):
             await self._app(scope, receive, send)
             return
-        if _plans_change(scope):
+        if _plans_change(scope) and not self._has_peers:
             # Pages appear once one local log is read, so a form can arrive just before the other log is.
             await self._follower.wait_until(lambda: not self._follower.is_starting())
         is_unconfirmed = is_refused = False
@@ -87,6 +91,11 @@ class ReadinessMiddleware:
         if is_api_call(scope):
             send = self._with_position_headers(scope, send, is_unconfirmed)
         await self._choose_responder(scope, is_refused)(scope, receive, send)
+
+    def _should_refuse(self) -> bool:
+        """Return whether grant holders have another interface to try. If not, outdated pages are better than none."""
+        # Grants are shared from the activation on, which may be in the unread part of the log.
+        return self._has_peers and (self._config.logged.is_active or self._follower.is_starting())
 
     def _choose_responder(self, scope: Scope, is_refused: bool) -> ASGIApp:
         if scope["type"] != "http":

@@ -41,6 +41,7 @@ from ops.web.authentication.middleware import LoginRequiredMiddleware
 from ops.web.authentication.routes import build_routes as build_sign_in_routes
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants_to_primary
+from ops.web.live.log_follower import LocalServerStopped
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, freshness_to_dict
 from ops.web.requester_routes import RequesterRoutes
 from ops.web.routes import Access, PageRoute, StreamRoute, check_access_declared
@@ -112,9 +113,7 @@ class SiteContext:
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "hub", LiveUpdateHub(self.freshness))
-        object.__setattr__(
-            self, "templates", _template_environment(tuple((part.name, part.folder) for part in self.apps))
-        )
+        object.__setattr__(self, "templates", _templates_of(self.apps))
 
     def freshness(self) -> Freshness:
         """Return how current the pages' data is: the state of the most outdated application, with all warnings."""
@@ -153,6 +152,7 @@ def build_asgi_app(
         exception_handlers={
             HTTPException: _handle_http_error,
             NoPrimary: _handle_no_primary,
+            LocalServerStopped: _handle_local_server_stopped,
             ChangeRejected: _handle_change_rejected,
             Forbidden: _handle_forbidden,
             InvalidInput: _handle_invalid_input,
@@ -261,6 +261,17 @@ def _mount_static_files(path: str, folder: Path) -> Mount:
     return Mount(path, StaticFiles(directory=folder / "static", check_dir=False))
 
 
+def compile_templates(parts: Sequence[WebApp]) -> None:
+    """Compile every template now, instead of when a page first needs it."""
+    templates = _templates_of(parts)
+    for name in templates.list_templates(extensions=["html"]):
+        templates.get_template(name)
+
+
+def _templates_of(parts: Sequence[WebApp]) -> Environment:
+    return _template_environment(tuple((part.name, part.folder) for part in parts))
+
+
 @cache
 def _template_environment(app_folders: tuple[tuple[str, Path], ...]) -> Environment:
     """Return the template environment for these applications. It is shared, because compiling templates is slow."""
@@ -335,6 +346,10 @@ async def _handle_http_error(request: Request, error: Exception) -> Response:
 
 async def _handle_no_primary(request: Request, _error: Exception) -> Response:
     return render_error_page(request, HTTPException(503, translations_for(request)("access.no_primary")))
+
+
+async def _handle_local_server_stopped(request: Request, _error: Exception) -> Response:
+    return render_error_page(request, HTTPException(503, translations_for(request)("follower.server_stopped")))
 
 
 async def _handle_change_rejected(request: Request, error: Exception) -> Response:

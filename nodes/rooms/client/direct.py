@@ -63,7 +63,7 @@ class DirectClient(PrimaryConnection):
         self.recent_latencies = RecentLatencies()
         self.heartbeats: dict[str, tuple[ServerHeartbeat, ClockReading]] = {}
         self._heartbeat_positions: deque[tuple[int, int]] = deque(maxlen=POSITIONS_MAX)
-        self._heartbeat_sockets: list[sockets.Socket] = []
+        self._heartbeat_sockets: dict[str, sockets.Socket] = {}
         self._program_ids = configured_program_ids(config)
         self._bookings_in_doubt: deque[tuple[int, str]] = deque(maxlen=IN_DOUBT_MAX)
         servers = {server.name: server.requests for server in config.servers}
@@ -97,6 +97,11 @@ class DirectClient(PrimaryConnection):
         """Like `first_position_after`, but from the newest heartbeat."""
         positions = self._heartbeat_positions.copy()
         return next((seq for arrived_us, seq in reversed(positions) if arrived_us > boot_us), None)
+
+    def is_disconnected_from(self, server: str) -> bool:
+        """Return whether the connection for a server's heartbeats is down."""
+        socket = self._heartbeat_sockets.get(server)
+        return socket is not None and self._reconnector.failing_since_us(socket) is not None
 
     @property
     def copy_shortage(self) -> str | None:
@@ -164,7 +169,7 @@ class DirectClient(PrimaryConnection):
             socket = sockets.subscribe_to_heartbeats(self._context, server.heartbeats, NODE_TOPIC, peer, self.security)
             self._loop.register(socket, partial(self._on_heartbeats, server.name, socket))
             self._reconnector.watch_socket(socket)
-            self._heartbeat_sockets.append(socket)
+            self._heartbeat_sockets[server.name] = socket
 
     def _on_heartbeats(self, server: str, socket: sockets.Socket, now: ClockReading) -> None:
         heartbeats = [decode_node_heartbeat(frames[0]) for frames in drain(socket)]
@@ -181,7 +186,7 @@ class DirectClient(PrimaryConnection):
     def _close_sockets(self) -> None:
         super()._close_sockets()
         while self._heartbeat_sockets:
-            socket = self._heartbeat_sockets.pop()
+            _, socket = self._heartbeat_sockets.popitem()
             self._loop.unregister(socket)
             self._reconnector.unwatch_socket(socket)
             socket.close()

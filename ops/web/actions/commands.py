@@ -29,7 +29,7 @@ from nodes.rooms.wire.schema import (
 from ops.cluster.grants.model import GrantRefused
 from ops.services.server_requests import is_unanswered
 from ops.web.authentication import SignedInUser
-from ops.web.live.log_follower import LogFollower
+from ops.web.live.log_follower import LocalServerStopped, LogFollower
 from ops.web.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
 from projections.rooms.decisions.read_position import overtaking_seq
@@ -109,7 +109,7 @@ async def wait_for_request_number(
 ) -> int | None:
     """Wait for a request's result to appear in the local log, and return the request number, or None on timeout.
 
-    With `held`, a pending proposal is sufficient.
+    With `held`, a pending proposal is sufficient. Raises LocalServerStopped.
     """
 
     def find_request_number() -> int | None:
@@ -121,7 +121,10 @@ async def wait_for_request_number(
     if held:  # a proposal has no receipt, so only the primary's position shows at once that it is committed
         await follower.positions.confirm()
     await follower.wait_until(lambda: find_request_number() is not None)
-    return find_request_number()
+    number = find_request_number()
+    if number is None and follower.should_fail_over():
+        raise LocalServerStopped
+    return number
 
 
 def sender_for_user(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:

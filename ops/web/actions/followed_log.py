@@ -40,7 +40,8 @@ class FollowedLog:
     def query_after(self, read: Callable[[RequestHistory], _Result], receipt: Receipt | None, seq: int = 0) -> _Result:
         async def wait_and_read() -> _Result:
             self._follower.record_receipt(receipt)
-            await self._follower.wait_for_seq(max(seq, receipt.seq) if receipt else seq)
+            # An import stays on its machine, so it waits for a server that restarts or pauses.
+            await self._follower.wait_for_seq(max(seq, receipt.seq) if receipt else seq, can_fail_over=False)
             return read(self._follower.history)
 
         return self._run_on_event_loop(wait_and_read())

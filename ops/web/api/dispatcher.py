@@ -31,6 +31,7 @@ from ops.web.api.problems import (
 )
 from ops.web.api.validation import parse_body, parse_parameters
 from ops.web.conditional_requests import matches_etag, revalidation_headers
+from ops.web.live.log_follower import LocalServerStopped
 from ops.web.security_middleware import API_PATH, BODY_BYTES_MAX
 
 BODY_WITHIN_S: Final = 120
@@ -92,6 +93,8 @@ class Dispatcher:
             result = await endpoint.handler(**arguments)
         except InvalidInput as error:
             raise input_error(error) from None
+        except LocalServerStopped:
+            raise unavailable_error("could not read the result, because this machine's server has stopped") from None
         except (Forbidden, KeysError) as error:  # a secret key may have been removed after the token was created
             raise forbidden_error(str(error)) from None
         response = result if isinstance(result, Response) else json_response(result)

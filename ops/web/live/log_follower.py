@@ -20,6 +20,8 @@ from es.log.snapshot import SnapshotUnusable, restore
 from es.machine import UnknownEvent
 from es.process_priority import throttle_delay_s
 from nodes.config.cluster import ClusterConfig, ServerConfig
+from nodes.config.web_interfaces import spans_machines
+from nodes.process.loop import read_clock
 from nodes.replication.snapshots.files import SnapshotFiles
 from nodes.rooms.outage_reasons import NO_PRIMARY
 from nodes.rooms.wire.messages import Receipt
@@ -55,6 +57,10 @@ STARTING_S: Final = 5.0
 
 TERM_EVENTS: Final = frozenset({"TermOpened", "TermRelisted", "TermDated", "TermRulesSet", "TermClosed", "Corrected"})
 """The events that change a term without belonging to one request."""
+
+
+class LocalServerStopped(Exception):
+    """A request was sent, but its result cannot be read here. Another interface can repeat it with the same id."""
 
 
 class FollowerStatus(NamedTuple):
@@ -132,6 +138,7 @@ class LogFollower:
         self._errors_by_server: dict[str, str] = {}
         self._last_live_monotonic_s = float("-inf")
         self._last_live_wall_us: int | None = None
+        self._last_event_us = read_clock().boot_us
         self._has_caught_up = False
         self._started_s = time.monotonic()
         self.on_batch: Callable[[Batch], None] | None = None
@@ -172,9 +179,9 @@ class LogFollower:
         if receipt is not None and (self._last_known_commit is None or receipt.seq > self._last_known_commit.seq):
             self._last_known_commit = CommittedEvent(receipt.seq, receipt.hash)
 
-    async def wait_for_seq(self, seq: int) -> None:
-        """Wait until the read model includes event `seq`, for at most READ_WITHIN_S seconds."""
-        await self.wait_until(lambda: self.history.seq >= seq)
+    async def wait_for_seq(self, seq: int, *, can_fail_over: bool = True) -> None:
+        """Wait until the read model includes event `seq`, within the limits of `wait_until`."""
+        await self.wait_until(lambda: self.history.seq >= seq, can_fail_over=can_fail_over)
 
     def wait_for_receipt_from_thread(self, receipt: Receipt) -> None:
         """Like `wait_for_seq` for a reply's event, but called from another thread."""
@@ -182,14 +189,28 @@ class LogFollower:
         with suppress(TimeoutError):  # the event loop has stopped
             asyncio.run_coroutine_threadsafe(self.wait_for_seq(receipt.seq), self._loop).result(2 * READ_WITHIN_S)
 
-    async def wait_until(self, condition: Callable[[], bool], within_s: float | None = None) -> None:
-        """Read new events without delay until `condition` holds, by default for at most READ_WITHIN_S seconds."""
+    async def wait_until(
+        self, condition: Callable[[], bool], within_s: float | None = None, *, can_fail_over: bool = True
+    ) -> None:
+        """Read new events without delay until `condition` holds, by default for at most READ_WITHIN_S seconds.
+
+        With `can_fail_over`, also return as soon as the request is better served by another machine.
+        """
         deadline_s = time.monotonic() + (READ_WITHIN_S if within_s is None else within_s)
         while not condition() and time.monotonic() < deadline_s:
             self._wake_readers(self._last_known_commit)
             with suppress(TimeoutError):
                 async with asyncio.timeout(WAKE_INTERVAL_S):
                     await self._events_applied_signal.wait()
+            # Only after a reading, because a stopped server's log may already have the event.
+            if can_fail_over and self.should_fail_over():
+                return
+
+    def should_fail_over(self) -> bool:
+        """Return whether every server on this machine has stopped, and the cluster has another machine."""
+        local_servers = [server for server in self._servers if server.name in self._reader_processes]
+        have_stopped = all(self.primary.has_stopped(server, self._last_event_us) for server in local_servers)
+        return have_stopped and spans_machines(self._config)
 
     def poll_quickly(self) -> None:
         """Read new events within milliseconds for the next second, because a client is waiting for them."""
@@ -332,6 +353,7 @@ class LogFollower:
         if update.reaches_end and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:
+            self._last_event_us = read_clock().boot_us
             self._apply_logged_settings()
             self._on_change(self._history_update_since(known_seq))
             self._events_applied_signal.set()

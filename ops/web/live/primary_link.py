@@ -6,7 +6,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-from nodes.config.cluster import ClusterConfig
+from es.log.directory_lock import is_unlocked
+from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.public_keys import KeysError
 from nodes.process.loop import read_clock
 from nodes.replication.heartbeat_format import ServerHeartbeat
@@ -52,6 +53,22 @@ class PrimaryLink:
         """The primary's reason for refusing requests if it has too few copies, or None."""
         client = self.client
         return None if client is None else client.copy_shortage
+
+    def has_stopped(self, server: ServerConfig, last_event_us: int) -> bool:
+        """Return whether a server on this machine has exited or hangs, given the boot time of the last new event."""
+        client = self.client
+        if client is None:  # without a key, no heartbeat arrives even from a healthy server
+            return False
+        # Either sign alone can mislead: a change of keys closes the connection, and a lock seems free if its holder is
+        # in another container.
+        if client.is_disconnected_from(server.name) and is_unlocked(server.data):
+            return True
+        # Events count too, because a restarted server writes its log before the client has reconnected.
+        last_activity_us = last_event_us
+        if server.name in client.heartbeats:
+            _, arrival = client.heartbeats[server.name]
+            last_activity_us = max(last_activity_us, arrival.boot_us)
+        return read_clock().boot_us - last_activity_us > 1_000 * self._config.timing.grace_ms
 
     def start_timing(self) -> Callable[[], None]:
         """Return a function to call when a request stops waiting. It records the wait if the primary has changed."""
