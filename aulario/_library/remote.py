@@ -25,8 +25,11 @@ CONNECT_S: Final = 3.0
 ATTEMPT_S: Final = 25.0
 """How long to wait for a response before trying the next address. A web interface responds within 20 seconds."""
 
-SILENCE_S: Final = 2.0
+SILENCE_S: Final = 0.5
 """How long to wait for a response before a health check, and then for the health check."""
+
+LONG_CALL_SILENCE_S: Final = 2.0
+"""The same for a long poll, which is normally silent, and for an import, which should not leave a busy interface."""
 
 PAUSE_MAX_S: Final = 1.0
 POLL_WAIT_S: Final = 15
@@ -96,9 +99,10 @@ class HttpChannel:
         addresses, limit_s = self._addresses, OUTAGE_S if timeout_s is None else timeout_s
         deadline_s, attempt_s = time.monotonic() + limit_s + query.get("wait", 0), ATTEMPT_S
         index, may_have_arrived, failures = addresses.current, False, dict[str, _Failure]()
-        # Even a short timeout leaves time for a request and a health check at every address.
-        silences_s = dict.fromkeys(addresses.urls, min(SILENCE_S, limit_s / (2 * len(addresses.urls))))
         is_import = path == "client/import_sections"
+        silence_s = LONG_CALL_SILENCE_S if is_import or "wait" in query else SILENCE_S
+        # Even a short timeout leaves time for a request and a health check at every address.
+        silences_s = dict.fromkeys(addresses.urls, min(silence_s, limit_s / (2 * len(addresses.urls))))
         for attempt in count():
             url, within_s = addresses.urls[index], min(attempt_s, deadline_s - time.monotonic())
             try:
