@@ -16,14 +16,12 @@ import signal
 import subprocess
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from collections.abc import Mapping
+from contextlib import ExitStack, closing
 from itertools import count
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
-from threading import Event
 from typing import Any, Final
 
 import click
@@ -43,6 +41,8 @@ from tests.bench.checkouts import THIS, Checkout, against_option, alternating, b
 from tests.bench.commands import running_up
 from tests.bench.etcd import EtcdCluster
 from tests.bench.http_calls import Client
+from tests.bench.production_failover import overload, production
+from tests.bench.request_loops import sending_requests
 from tests.observability.dashboard import find_panel
 from tests.observability.queries import interpolate, numbers
 from tests.process.running_cluster import reset_connections, wait_for, wait_for_exit
@@ -133,12 +133,16 @@ def bench() -> None:
     interrupt_on_signals()
 
 
+bench.add_command(production)
+bench.add_command(overload)
+
+
 @bench.command()
 @against_option
 @click.option("--kills", default=30, show_default=True, help="Kills of the primary under load, and of the backup.")
 @click.option("--others", default=5, show_default=True, help="Kills while idle, and freezes.")
 def times(against: Path | None, kills: int, others: int) -> None:
-    """Time each fault until a client's next result, in turn with etcd if it is installed."""
+    """Time each fault until a client's next result on one machine, in turn with etcd if it is installed."""
     figures = defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list))
     with ExitStack() as stack:
         clusters: list[AularioCluster | EtcdCluster] = [
@@ -198,7 +202,7 @@ def _measure_fault(cluster: AularioCluster | EtcdCluster, fault: str) -> dict[st
         pid, restart = cluster.wait_for_primary(), cluster.restart_primary
     with ExitStack() as stack:
         if fault != IDLE_KILL:
-            spans_by_client = stack.enter_context(_sending_requests(cluster.clients))
+            spans_by_client = stack.enter_context(sending_requests(cluster.clients))
             wait_for(lambda: all(spans_by_client.values()), "a result for every client")
         time.sleep(random.uniform(0.05, 0.15))  # so that the fault has no fixed distance from a heartbeat
         fault_s = time.monotonic()
@@ -206,7 +210,7 @@ def _measure_fault(cluster: AularioCluster | EtcdCluster, fault: str) -> dict[st
         if fault == FREEZE:
             stack.callback(os.kill, pid, signal.SIGCONT)
         elif fault == IDLE_KILL:
-            spans_by_client = stack.enter_context(_sending_requests(cluster.clients))
+            spans_by_client = stack.enter_context(sending_requests(cluster.clients))
         wait_for(lambda: all(spans and spans[-1][0] > fault_s for spans in spans_by_client.values()), "new results")
 
     outages_ms = {}
@@ -221,30 +225,6 @@ def _measure_fault(cluster: AularioCluster | EtcdCluster, fault: str) -> dict[st
     return outages_ms
 
 
-@contextmanager
-def _sending_requests(
-    clients: Mapping[str, Callable[[], None]], pause_s: float = 0
-) -> Iterator[dict[str, list[tuple[float, float]]]]:
-    """Let each client send one request after another. Yield the start and end times of their requests so far."""
-    spans_by_client: dict[str, list[tuple[float, float]]] = {name: [] for name in clients}
-    stop = Event()
-
-    def send_until_stopped(name: str) -> None:
-        while not stop.wait(pause_s):
-            began_s = time.monotonic()
-            clients[name]()
-            spans_by_client[name].append((began_s, time.monotonic()))
-
-    with ThreadPoolExecutor(len(clients)) as pool:
-        futures = [pool.submit(send_until_stopped, name) for name in clients]
-        try:
-            yield spans_by_client
-        finally:
-            stop.set()
-            for future in futures:
-                future.result()
-
-
 @bench.command()
 @against_option
 @click.option("--resets", default=20, show_default=True, help="Resets of all connections; they need root and ss.")
@@ -256,7 +236,7 @@ def stability(against: Path | None, resets: int, seconds: int, busy: int) -> Non
         clusters = [AularioCluster(checkout, stack) for checkout in alternating(against, 1)]
         stack.enter_context(busy_processes(busy))
         programs = {cluster.name: cluster.clients["program"] for cluster in clusters}
-        spans = stack.enter_context(_sending_requests(programs, pause_s=0.1))
+        spans = stack.enter_context(sending_requests(programs, pause_s=0.1))
 
         def report(phase: str) -> None:
             for cluster in clusters:

@@ -162,12 +162,14 @@ class Machines:
         process.wait()
         wait_for_exit(*children)
 
+    def environment(self) -> dict[str, str]:
+        return environ({"AULARIO_TIMING_PROFILE": self._profile, "PYTHONPATH": str(self._checkout)})
+
     def _options(self, machine: str, command: str) -> dict:
         arguments = shlex.split(command)
         if arguments[0] == "aulario":
             arguments[:1] = command_prefix(self._checkout)
-        settings = {"AULARIO_TIMING_PROFILE": self._profile, "PYTHONPATH": str(self._checkout)}
-        return {"args": arguments, "cwd": self.home(machine), "env": environ(settings), "stdin": subprocess.DEVNULL}
+        return {"args": arguments, "cwd": self.home(machine), "env": self.environment(), "stdin": subprocess.DEVNULL}
 
     def _start(self, machine: str, command: str) -> None:
         terminal = self._root / f"terminal-{next(self._numbers)}-{machine}"
