@@ -1,87 +1,25 @@
 """A remote client names each failure, repeats what may succeed, and keeps its token to itself."""
 
 import socket
-import ssl
 import threading
 import traceback
-from contextlib import ExitStack
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
-from cryptography.hazmat.primitives.serialization import Encoding
 
 import aulario
 from aulario._library import remote
 from aulario._library.addresses import Addresses
 from aulario._library.http_connection import HEALTH_PATH
-from ops.lab.scratch_directory import find_free_base_port
 from ops.services.imports import section_import
 from ops.services.imports.errors import ImportRefused
 from ops.web.api.writing import section_import_endpoint
-from tests.api.writing import EVERY_PRINCIPAL
+from tests.api.relays import server_context
+from tests.api.relays import start_relay as start_relay
+from tests.api.relays import token as token
 from tests.api.writing import writer as writer
-from tests.certificates import AUTHORITY, write_certificate
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
-from tests.web.nginx import HOST, create_certificate, documented_config, start_nginx
-
-
-class Relay(BaseHTTPRequestHandler):
-    """A proxy in front of the API. `server.faults` has what happens to the next calls, instead of a response."""
-
-    def do_GET(self):
-        self.server.gets.append((self.path, self.headers["Authorization"]))
-        self.send_response(self.server.ready_status)
-        if self.server.forwards_health_checks:
-            self.send_header("Aulario-Position", "1")
-        self.end_headers()
-
-    def do_PUT(self):
-        body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.paths.append(self.path)
-        fault = self.server.faults.pop(0) if self.server.faults else None
-        if fault == "hang":
-            self.rfile.read()  # until the client disconnects
-            return
-        if fault == "slow":
-            wait_for(lambda: len(self.server.gets) >= 2, "a second health check")
-        headers = {} if fault == "forget token" else {"Authorization": self.headers["Authorization"]}
-        if isinstance(fault, int):
-            status, content = fault, self.headers["Authorization"].encode()
-            headers = {"Location": f"{self.server.url}/sign-in?{content.decode()}"}
-        else:
-            status, headers, content = self.server.api.send("PUT", self.path, body, headers=headers)
-        if fault != "lose response":
-            self.send_response(status)
-            for name, value in headers.items():
-                self.send_header(name, value)
-            self.end_headers()
-            self.wfile.write(content)
-
-    def log_message(self, *_):
-        pass
-
-
-@pytest.fixture
-def start_relay(api):
-    def start(*faults, tls=None):
-        server = resources.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Relay))
-        server.api, server.faults, server.paths = api, list(faults), []
-        server.gets, server.ready_status, server.forwards_health_checks = [], 200, True
-        server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
-        if tls:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        resources.callback(server.shutdown)
-        return server
-
-    with ExitStack() as resources:
-        yield start
-
-
-@pytest.fixture(scope="module")
-def token(api):
-    return api.token(*EVERY_PRINCIPAL)
+from tests.web.nginx import HOST, create_certificate
 
 
 @pytest.fixture
@@ -131,14 +69,6 @@ def test_token_follows_no_redirect_and_takes_no_unasked_route(api, token, start_
 def test_plain_http_to_another_machine_is_refused_before_connecting(token):
     with pytest.raises(aulario.InvalidArgument, match="allow_http"):
         Addresses(["https://a.invalid", "http://b.invalid"], token, None, None, allow_http=False)
-
-
-def server_context(directory, *hosts, days=90):
-    write_certificate(directory, *hosts, days=days)
-    (directory / "ca.pem").write_bytes(AUTHORITY.public_bytes(Encoding.PEM))
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(directory / "rooms.pem", directory / "rooms.key")
-    return tls
 
 
 @pytest.mark.parametrize(
@@ -259,6 +189,18 @@ def test_call_leaves_a_hung_interface_whose_proxy_answers_the_health_check(
     assert len(relay.gets) <= 2  # one for each call, instead of checks until the attempt's timeout
 
 
+@pytest.mark.usefixtures("writer")
+def test_import_waits_longer_than_a_booking_for_a_silent_interface(token, start_relay, term, monkeypatch):
+    monkeypatch.setattr(remote, "LONG_CALL_SILENCE_S", WITHIN_S)
+    first, second = start_relay(None, "late", "hang"), start_relay()
+    with aulario.connect([first.url, second.url], token=token) as client:
+        first.forwards_health_checks = False
+        client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
+        assert second.paths == []
+        client.book("Music", faculty=1, term=term, when="Tu 8-10")
+        assert second.paths == ["/api/client/book"]
+
+
 def test_interface_identifies_itself_in_a_health_check(api):
     assert "Aulario-Position" in api.send("GET", HEALTH_PATH).headers
 
@@ -270,63 +212,6 @@ def test_import_that_times_out_is_repeated_at_the_same_interface(token, start_re
         monkeypatch.setattr(remote, "ATTEMPT_S", 1)
         client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
     assert second.paths == []
-
-
-@pytest.fixture
-def balanced(token, start_relay, tmp_path):
-    """Yield a client of the manual's load balancer, and the two relays behind it."""
-    tls, port = server_context(tmp_path, HOST, "127.0.0.1"), find_free_base_port(1)
-    first, second = start_relay(tls=tls), start_relay(tls=tls)
-    replacements = {
-        "10.0.0.11:9680": f"127.0.0.1:{first.server_port}",
-        "10.0.0.12:9680": f"127.0.0.1:{second.server_port}",
-        "listen 443": f"listen 127.0.0.1:{port}",
-        "/etc/nginx": str(tmp_path),
-        "/etc/ssl/certs/ca-certificates.crt": str(tmp_path / "ca.pem"),
-    }
-    process = start_nginx(tmp_path, documented_config("load-balancer.conf", replacements), None)
-    try:
-        with aulario.connect(f"https://127.0.0.1:{port}", token=token, ca=tmp_path / "ca.pem") as client:
-            yield client, first, second
-    finally:
-        process.terminate()
-        process.wait(WITHIN_S)
-
-
-@pytest.mark.usefixtures("writer")
-@pytest.mark.parametrize("statuses", [(200, 200), (503, 200), (503, 503)])
-def test_load_balancer_sends_a_long_import_to_one_machine(balanced, term, monkeypatch, statuses):
-    monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0)
-    client, first, second = balanced
-    first.ready_status, second.ready_status = statuses
-    result = client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
-    assert result.counts == {"ACCEPTED": 1}
-    unused = second if first.ready_status == 200 else first
-    assert "/api/client/import_sections" not in unused.paths
-
-
-@pytest.mark.usefixtures("writer")
-def test_front_proxy_keeps_an_import_on_a_machine_that_failed_another_request(token, start_relay, term, tmp_path):
-    tls, port = server_context(tmp_path, "aulario-web", "127.0.0.1"), find_free_base_port(1)
-    first, second = start_relay(502, tls=tls), start_relay(tls=tls)
-    replacements = {
-        "a.example.edu:8443": f"127.0.0.1:{first.server_port}",
-        "b.example.edu:8443": f"127.0.0.1:{second.server_port}",
-        "fail_timeout=1s": "fail_timeout=1h",
-        "listen 443": f"listen 127.0.0.1:{port}",
-        "/etc/nginx": str(tmp_path),
-        "aulario-ca.crt": "ca.pem",
-        "/front.": "/rooms.",
-        "rooms.crt": "rooms.pem",
-    }
-    process = start_nginx(tmp_path, documented_config("front.conf", replacements), None)
-    try:
-        with aulario.connect(f"https://127.0.0.1:{port}", token=token, ca=tmp_path / "ca.pem") as client:
-            client.import_sections(term, [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}])
-    finally:
-        process.terminate()
-        process.wait(WITHIN_S)
-    assert second.paths == ["/api/client/open"]
 
 
 @pytest.mark.usefixtures("writer")

@@ -3,19 +3,23 @@
 import copy
 import shutil
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
 import pytest
+from jinja2 import Environment
 
 from es.log.lmdb_log import DATA_FILE
 from nodes.config.web_interfaces import WebInterfaceConfig
 from ops.cluster.status_polling import fetch_status
+from ops.config.directory import load_next_start_config
 from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from ops.services.imports.bulk_submit import BulkSubmission
-from ops.web import process
+from ops.web import process, server
+from ops.web.live import log_follower
 from tests.api.browser import Browser
+from tests.api.second_interface import second_interface_behind
 from tests.api.test_section_lists import row
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import metrics, wait_for
@@ -78,6 +82,21 @@ def test_two_imports_through_different_interfaces_never_book_a_row_twice(writer,
     assert booked_programs(writer) == ["Algebra"]
     if status == 409:
         assert "a later import" in reply["detail"]
+
+
+def test_starting_interface_with_peers_has_its_templates_and_refuses_without_waiting(api, writer, monkeypatch):
+    monkeypatch.setattr(process, "spans_machines", lambda _: True)
+    monkeypatch.setattr(log_follower, "READ_WITHIN_S", 3_600)
+    server._template_environment.cache_clear()
+    port, other = find_free_base_port(2), copy.copy(api)
+    interface = WebInterfaceConfig("b", f"http://127.0.0.1:{port + 1}", port, None, is_required=True)
+    other.port, other.url = port, interface.url
+    with ExitStack() as running, second_interface_behind():
+        running.enter_context(web_server(api.directory, load_next_start_config(api.directory), interface))
+        assert other.call("PUT", "/faculties/1/requests/early", {"program": "Art"}, token=writer.token).status == 503
+        assert other.send("GET", "/hoy", headers={"Cookie": f"aulario-{port}=session_unknown"}).status == 503
+        monkeypatch.delattr(Environment, "compile")
+        assert other.send("GET", "/entrar").status == 200
 
 
 def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, monkeypatch, tmp_path):

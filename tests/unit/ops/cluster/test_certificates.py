@@ -89,6 +89,14 @@ def test_a_cluster_on_one_machine_listens_on_its_web_host(tmp_path):
     [interface] = web_interfaces(config)
     with open_https_listener(config, interface._replace(port=0), None) as https:
         assert (https.socket.getsockname()[0], interface.browser_url) == (HOSTS[0], f"https://{HOSTS[0]}:9680")
+        socket.create_connection(https.socket.getsockname()).close()  # there is no other machine to try
+
+
+def test_with_peers_the_port_refuses_connections_until_it_is_served(tmp_path):
+    config = config_on_two_machines(tmp_path, *HOSTS)
+    interface = web_interfaces(config)[0]._replace(port=0)
+    with open_https_listener(config, interface, None) as https, pytest.raises(ConnectionRefusedError):
+        socket.create_connection(https.socket.getsockname()).close()
 
 
 @pytest.mark.slow

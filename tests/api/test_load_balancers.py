@@ -1,0 +1,132 @@
+"""The manual's nginx files repeat a booking early, and keep every other slow call on its machine."""
+
+import httpx2
+import pytest
+
+import aulario
+from ops.lab.scratch_directory import find_free_base_port
+from ops.web.api.writing import section_import_endpoint
+from tests.api.relays import server_context
+from tests.api.relays import start_relay as start_relay
+from tests.api.relays import token as token
+from tests.api.writing import writer as writer
+from tests.certificates import client_context
+from tests.waiting import WITHIN_S
+from tests.web.nginx import HOST, documented_config, start_nginx
+
+pytestmark = pytest.mark.usefixtures("writer")
+
+FILES = ("load-balancer.conf", "front.conf")
+ROWS = [{"faculty": 1, "program": "Art", "hours": "Mo 8-10"}]
+
+
+@pytest.fixture
+def relays(start_relay, tmp_path):
+    tls = server_context(tmp_path, HOST, "aulario-web", "127.0.0.1")
+    return start_relay(tls=tls), start_relay(tls=tls)
+
+
+@pytest.fixture(params=FILES)
+def url(request, relays, tmp_path):
+    """Yield the address of an nginx in front of the relays. It never forgets that a machine has failed."""
+    port = find_free_base_port(1)
+    first, second = (f"127.0.0.1:{relay.server_port}" for relay in relays)
+    replacements = {
+        "fail_timeout=1s": "fail_timeout=1h",
+        "listen 443": f"listen 127.0.0.1:{port}",
+        "/etc/nginx": str(tmp_path),
+    }
+    if request.param == "front.conf":
+        replacements |= {"a.example.edu:8443": first, "b.example.edu:8443": second}
+        replacements |= {"aulario-ca.crt": "ca.pem", "/front.": "/rooms.", "rooms.crt": "rooms.pem"}
+    else:
+        replacements |= {"10.0.0.11:9680": first, "10.0.0.12:9680": second}
+        replacements["/etc/ssl/certs/ca-certificates.crt"] = str(tmp_path / "ca.pem")
+    process = start_nginx(tmp_path, documented_config(request.param, replacements), None)
+    try:
+        yield f"https://127.0.0.1:{port}"
+    finally:
+        process.terminate()
+        process.wait(WITHIN_S)
+
+
+@pytest.fixture
+def http(url, token):
+    """A client that repeats nothing, and that gives up before nginx's normal timeout."""
+    headers = {"Authorization": f"Bearer {token}"}
+    with httpx2.Client(base_url=url, headers=headers, verify=client_context(), trust_env=False, timeout=45) as client:
+        yield client
+
+
+def book(http, term, booking_id):
+    body = {"program": "Music", "term": term, "hours": ["TU 08:00-09:00"]}
+    return http.put(f"/api/faculties/1/requests/{booking_id}", json=body)
+
+
+def import_rows(url, token, tmp_path, term):
+    with aulario.connect(url, token=token, ca=tmp_path / "ca.pem") as client:
+        assert client.import_sections(term, ROWS).counts == {"ACCEPTED": 1}
+
+
+@pytest.mark.parametrize("url", ["load-balancer.conf"], indirect=True)
+@pytest.mark.parametrize("statuses", [(200, 200), (503, 200), (503, 503)])
+def test_load_balancer_sends_a_long_import_to_one_machine(url, relays, token, tmp_path, term, monkeypatch, statuses):
+    monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0)
+    first, second = relays
+    first.ready_status, second.ready_status = statuses
+    import_rows(url, token, tmp_path, term)
+    unused = second if first.ready_status == 200 else first
+    assert "/api/client/import_sections" not in unused.paths
+
+
+@pytest.mark.parametrize("url", ["front.conf"], indirect=True)
+def test_front_proxy_keeps_an_import_on_a_machine_that_failed_another_request(url, relays, token, tmp_path, term):
+    first, second = relays
+    first.faults = [502]
+    import_rows(url, token, tmp_path, term)
+    assert second.paths == ["/api/client/open"]
+
+
+def test_unanswered_booking_moves_but_a_slow_import_stays(url, http, relays, token, tmp_path, term):
+    first, second = relays
+    first.faults = ["hang"]
+    assert book(http, term, f"{term}%2F1").json()["status"] == "ACCEPTED"
+    first.faults = [None, "late"]
+    import_rows(url, token, tmp_path, term)
+    assert second.paths == [f"/api/faculties/1/requests/{term}%2F1"]
+
+
+@pytest.mark.parametrize("url", ["load-balancer.conf"], indirect=True)
+@pytest.mark.parametrize("path", ["/pedir", "/pedir/aula", "/pedir/antes"])
+def test_unanswered_booking_form_moves(http, relays, path):
+    first, second = relays
+    first.faults = ["hang"]
+    http.post(path, data={"id": "form"})
+    assert second.paths == [path]
+
+
+@pytest.mark.parametrize("other_fault", ["hang", "lose response", 503])
+def test_slow_booking_gets_a_last_attempt_with_the_normal_timeout(api, http, relays, token, term, other_fault):
+    first, second = relays
+    first.faults = ["hang", "late"]
+    second.faults = [other_fault]
+    assert book(http, term, term).json()["status"] == "ACCEPTED"
+    with aulario.connect(api.url, token=token) as client:
+        assert [booking.id for booking in client.bookings(term=term)] == [term]
+
+
+def test_slow_release_is_not_repeated(api, http, relays, token, term):
+    with aulario.connect(api.url, token=token) as client:
+        client.book("Music", faculty=1, term=term, when="Tu 8-9", id=term)
+    first, second = relays
+    first.faults = ["late"]
+    path = f"/api/faculties/1/requests/{term}"
+    assert http.delete(path).json()["status"] == "CANCELED"
+    assert (first.paths, second.paths) == ([path], [])
+
+
+def test_client_gets_the_interfaces_own_503_if_no_machine_can_book(http, relays, term):
+    for relay in relays:
+        relay.faults = [503, 503]
+    response = book(http, term, term)
+    assert (response.status_code, response.text) == (503, http.headers["Authorization"])  # the relay's body
