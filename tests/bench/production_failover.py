@@ -38,7 +38,7 @@ class Booker:
         deadline_s = time.monotonic() + RESPONSE_WITHIN_S
         while time.monotonic() < deadline_s:
             try:
-                outcome = self._send(self._address, booking)
+                outcome: object = self._send(self._address, booking)
             except (OSError, HTTPException) as error:
                 outcome = error
             if booking_id in self._cluster.confirmed_ids:

@@ -138,7 +138,7 @@ class ProductionCluster:
         hour = 7 + number // 6 % 14
         return f"booking-{number}", f"{day} {hour:02}:00-{hour:02}:50"
 
-    def book_with_token(self, address, booking):
+    def book_with_token(self, address: Address, booking: Booking) -> Reply:
         return self.book_simultaneously(address, [booking])[0]
 
     def book_simultaneously(self, address: Address, bookings: list[Booking]) -> list[Reply]:
@@ -153,7 +153,7 @@ class ProductionCluster:
         self.confirmed_ids.update(result["id"] for result in results if result["status"] == "ACCEPTED")
         return replies
 
-    def book_with_form(self, address, booking, cookie=None):
+    def book_with_form(self, address: Address, booking: Booking, cookie: str = "") -> Reply:
         booking_id, hours = booking
         fields = {"id": booking_id, "programa": "Seminar", "grupo": booking_id, "facultad": 1, "salones": 1}
         reply = self._post(address, "/pedir", fields | {"cuando": hours, "entendido": hours}, cookie or self.cookie)
