@@ -8,12 +8,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from functools import partial
 from pathlib import Path
-from typing import Any, Self, cast
+from typing import Any, Final, Self, cast
 from uuid import uuid4
 
 from aulario._library.errors import Error, InvalidArgument, Refused, UnknownOutcome
 from aulario._library.pool import ChannelPool
 from aulario._library.results import Booking, Event, ImportResult, Meeting, Receipt, Result
+
+FILE_MB_MAX: Final = 100
+"""A copy of the limit in `ops.lists.files.tables`. The caller may have its own `ops`, so it cannot be imported."""
 
 
 class Log:
@@ -196,13 +199,7 @@ class Client(Log):
             if arguments[name] == default:  # older clusters refuse these arguments
                 del arguments[name]
         if isinstance(rows, str | os.PathLike):
-            from ops.lists.files.tables import read_content  # slow to import
-
-            try:
-                with Path(arguments.pop("rows")).open("rb") as file:
-                    arguments["file"] = b64encode(read_content(file)).decode()
-            except (OSError, ValueError) as error:
-                raise InvalidArgument(f"rows: could not read the file: {error}") from None
+            arguments["file"] = b64encode(_read_file(arguments.pop("rows"))).decode()
         if plan:
             return cast(ImportResult, self._call("import_sections", arguments))
         return cast(ImportResult, self._call_with_ids("import_sections", arguments, {}))
@@ -291,6 +288,18 @@ def open_log(path: str | os.PathLike[str], *, timeout: float | None = None) -> L
     """Open a backup, a server's data directory or a copy of one. This needs no key and no running cluster."""
     _check_timeout(timeout)
     return Log(_start_worker(path, timeout))
+
+
+def _read_file(path: str | os.PathLike[str]) -> bytes:
+    bytes_max = FILE_MB_MAX * 1_000_000
+    try:
+        with Path(path).open("rb") as file:
+            content = file.read(bytes_max + 1)
+    except (OSError, ValueError) as error:
+        raise InvalidArgument(f"rows: could not read the file: {error}") from None
+    if len(content) > bytes_max:
+        raise InvalidArgument(f"rows: the file is larger than {FILE_MB_MAX} MB; copy the table to a new file")
+    return content
 
 
 def _check_timeout(timeout: object) -> None:
