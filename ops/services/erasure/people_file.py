@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from itertools import takewhile
 from typing import IO, Final
@@ -19,11 +20,23 @@ PEOPLE_MAX: Final = 5_000
 _ADDRESS_WORDS: Final = word_set("email emails mail address addresses account accounts username correo cuenta")
 _NAME_WORDS: Final = word_set("name names fullname displayname nombre nombres")
 _PERSON_WORDS: Final = word_set("person persona instructor lecturer teacher professor profesor docente")
+_ROLE_WORDS: Final = _PERSON_WORDS | word_set(
+    "user employee staff member leaver student tutor assistant coordinator researcher worker requester organizer "
+    "holder owner usuario usuaria empleado empleada profesora estudiante alumno alumna funcionario trabajador "
+    "solicitante responsable"
+)
 _QUALIFIERS: Final = word_set(
     "full display legal preferred completo employee empleado staff member of the s de del and y"
 )
+_NAME_QUALIFIERS: Final = _ROLE_WORDS | word_set(
+    "complete official real common formatted account login contact primary secondary main lead optional required "
+    "completos contacto principal titular la"
+)
 _SURNAME_WORDS: Final = word_set("surname apellido apellidos")
 _NAME_PART_WORDS: Final = _SURNAME_WORDS | word_set("first given last family")
+
+_JOINED_NAME: Final = re.compile(r"(?<=\w)(?<!sur)(?=name\b)")
+_PERSON_DESCRIPTION: Final = re.compile(rf"^.*\b(?:{'|'.join(sorted(_ROLE_WORDS))}) ?\d* (?=.*\bnames?\b)")
 
 
 def read_people(file: IO[bytes]) -> dict[str, list[str]]:
@@ -81,12 +94,22 @@ def _is_known_title(title: str) -> bool:
     return not (_ADDRESS_WORDS | _NAME_WORDS).isdisjoint(words_in(title))
 
 
+def _significant_words(title: str) -> set[str]:
+    """Return the words of a title that determine whether its column holds full names."""
+    if "full" in words_in(title):  # a remark, as in `Full name (Latin script)`, cannot make it a part
+        title = title.partition("(")[0]
+    text = " ".join(words_in(title)).partition(" as ")[0]  # `Name as on passport`
+    text = _JOINED_NAME.sub(" ", text)  # `USERNAME`
+    # Any word may precede the person, as in `Visiting lecturer name`, but not follow: `Lecturer department name`.
+    return set(_PERSON_DESCRIPTION.sub("", text).split())
+
+
 def _is_full_name_title(title: str) -> bool:
-    words = set(words_in(title))
-    if "full" in words:  # a remark, as in `Full name (as on ID)`, cannot make it a part
-        words = set(words_in(title.partition("(")[0]))
+    words = _significant_words(title)
     joins_parts = words & {"and", "y"} or {"first", "last"} <= words or (words & _NAME_WORDS and words & _SURNAME_WORDS)
     allowed = _NAME_WORDS | _QUALIFIERS | (_NAME_PART_WORDS if joins_parts else set())
+    if words & _NAME_WORDS:  # a column that is only called `Primary instructor` may hold `Yes` and `No`
+        allowed |= _NAME_QUALIFIERS
     return bool(words & (_NAME_WORDS | _PERSON_WORDS)) and words <= allowed | _PERSON_WORDS
 
 

@@ -72,6 +72,32 @@ def test_usual_titles_of_full_names_are_accepted(tmp_path, title):
     assert read(tmp_path, f"Login;{title}\n{ANA};Ana Muñoz") == {ANA: ["Ana Muñoz"]}
 
 
+@pytest.mark.parametrize(
+    "title",
+    [
+        "Primary Instructor Name", "user_name", "Username", "INSTRUCTORNAME", "PRIMARY_INSTRUCTOR_FULL_NAME",
+        "Faculty Member Name", "Visiting lecturer's name", "Instructor 1 Name", "Student name", "Contact name",
+        "Account holder name", "Name of the primary instructor", "Name (optional)", "Name as on passport",
+        "Nombre del docente titular", "Nombre de usuario", "Nombre de la profesora",
+    ],
+)  # fmt: skip
+def test_title_may_describe_the_person(tmp_path, title):
+    assert read(tmp_path, f"Email,{title}\n{ANA},Ana Muñoz") == {ANA: ["Ana Muñoz"]}
+
+
+@pytest.mark.parametrize(
+    "title",
+    [
+        "Primary Instructor Department Name", "user_department", "DEPTNAME", "Faculty name", "Name of department",
+        "Primary Instructor First Name", "FIRSTNAME", "Instructor name (last)", "Instructor surname", "Nickname",
+        "Department of the instructor", "Nombre del departamento del docente", "Supervisor name", "Primary instructor",
+    ],
+)  # fmt: skip
+def test_title_of_anything_but_the_full_name_is_refused(tmp_path, title):
+    with pytest.raises(OperationError, match="does not call column 2 a full name"):
+        read(tmp_path, f"user_name,{title}\n{ANA},Physics")
+
+
 def test_filtered_workbook_is_refused(tmp_path):
     path = tmp_path / "staff.xlsx"
     path.write_bytes(workbook([[ANA], [JUANA]], change=lambda _, sheet: sheet.set_row(1, options={"hidden": True})))
