@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import subprocess
+import sys
 from pathlib import Path
+
+import pytest
 
 from ops.config.directory import read_process_ids
 from ops.lab.drills.faults import is_process_alive
@@ -13,6 +17,28 @@ from tests.process.running_cluster import spawn, wait_for
 from tests.unit.ops.command import aulario, json_lines
 from tests.waiting import WITHIN_S
 from tests.web.client import Client, Upload
+
+# An open connection reports the deleted keys only if it checks them in time, so this looks for its thread instead.
+INTERRUPTED_TOUR = """
+import os, pkgutil, signal, sys, threading
+from unittest.mock import patch
+from ops.lab.tour.command import tour
+
+def report_threads(event, arguments):
+    if event == "shutil.rmtree" and os.path.basename(arguments[0]).startswith("aulario-tour-"):
+        print("threads:", *(thread.name for thread in threading.enumerate()))
+
+def call_and_interrupt(*arguments, **options):
+    function(*arguments, **options)
+    if os.getpid() == tour_pid:
+        signal.raise_signal(signal.SIGINT)
+
+tour_pid = os.getpid()
+function = pkgutil.resolve_name(sys.argv[1])
+sys.addaudithook(report_threads)
+with patch(sys.argv[1], call_and_interrupt):
+    tour([])
+"""
 
 
 def follow_the_suggestions(page):
@@ -117,3 +143,19 @@ def test_tour_survives_its_failover_prints_a_working_audit_command_and_cleans_up
     assert not any(map(is_process_alive, pids))
     assert list(scratch.iterdir()) == []
     assert not own_cluster.exists()
+
+
+@pytest.mark.parametrize(
+    "last_call",
+    [
+        "nodes.rooms.client.direct.DirectClient.__init__",
+        "ops.lab.tour.client.TourClient.populate_term",
+        "ops.lab.tour.command.print_welcome",
+    ],
+)
+def test_interrupted_tour_closes_its_connections_before_deleting_their_keys(tmp_path, last_call):
+    environment = os.environ | {"AULARIO_TIMING_PROFILE": "slow", "TMPDIR": str(tmp_path), "PATH": ""}
+    command = [sys.executable, "-c", INTERRUPTED_TOUR, last_call]
+    tour = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=WITHIN_S)
+    assert tour.stdout.endswith("threads: MainThread\n"), tour.stderr
+    assert "key" not in tour.stderr

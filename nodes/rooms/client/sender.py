@@ -127,8 +127,15 @@ class Sender:
             return self.direct
         with self._pool.lock:
             if key not in self._pool.clients or self._pool.clients[key].is_closed:
-                self._pool.clients[key] = DirectClient(self.config, key, self.security_for_servers(key))
+                with defer_interrupts():  # nothing could stop a client that is not in the pool
+                    self._pool.clients[key] = DirectClient(self.config, key, self.security_for_servers(key))
             return self._pool.clients[key]
+
+    def close_connections(self) -> None:
+        """Close the kept connections, which all of this process's senders for the cluster share."""
+        with defer_interrupts(), self._pool.lock:
+            for client in self._pool.clients.values():
+                client.close()
 
     def security(self, role: Principal) -> CurveSecurity | NoSecurity:
         """Load the key that acts in this role."""

@@ -49,6 +49,10 @@ class TourClient:
         else:
             self._sender.send(message, principals.faculty(faculty_id))
 
+    def close(self) -> None:
+        """Close the connections. They watch the key files, so call this before deleting the cluster."""
+        self._sender.close_connections()
+
     def _request_sections(self, sections: Sequence[InventedSection], expected_status: str) -> None:
         """Request rooms concurrently. The order does not matter, because every section names its planned room."""
         requests = [RequestToSend(self._config.faculty(item.faculty_id), item.to_request()) for item in sections]

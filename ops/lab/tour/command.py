@@ -8,7 +8,7 @@ import shutil
 import signal
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
@@ -81,8 +81,11 @@ def tour(
         term = InventedTerm(config.term, today(), config.faculty_names())
         with running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster:
             start_web(cluster, cluster_dir, web_listen)  # before ZeroMQ starts threads, which rule out a quick fork
-            with open_load_driver(cluster) as driver, _offer_changed_list(cluster_dir, term):
-                client = TourClient(driver)
+            with (
+                open_load_driver(cluster) as driver,
+                closing(TourClient(driver)) as client,
+                _offer_changed_list(cluster_dir, term),
+            ):
                 closure_seq = client.populate_term(term)
                 lecturer_link = create_requester_link(cluster_dir, config, LECTURER)
                 if metrics_listen is not None:
