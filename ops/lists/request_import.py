@@ -15,6 +15,7 @@ from ops.lists.values.summary import ColumnTable
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_rows import listed_section_names
+from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import ImportedRequest
 
 
@@ -40,9 +41,9 @@ class RequestImport:
     named rooms that the term lacks, and `keeps_rooms` says whether the user keeps rooms, even if no row names one.
 
     `column_table` is how the preview shows the columns, and `meanings` are in force. `skipped_faculty_ids` have
-    rows that request nothing. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
+    rows that a meaning skips. `answer_notes` say how kept answers are used, and `answers_to_save` changes them.
     `file_sha256` is the hash of the file's bytes, or empty for rows that came from no file.
-    `exported` is as in `ListContext`.
+    `exported` and `roomless_sections` are as in `ListContext`.
     """
 
     columns: Sequence[Column]
@@ -71,6 +72,7 @@ class RequestImport:
     roles_to_keep: Mapping[str, str] = field(default_factory=dict)
     file_sha256: str = field(default="", compare=False)
     exported: frozenset[tuple[int, str]] | None = None
+    roomless_sections: frozenset[RoomlessSection] = frozenset()
 
     @property
     def row_errors(self) -> Sequence[Diagnostic]:

@@ -12,6 +12,7 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final, NamedTuple
 
+from es.name_validation import clean_text
 from ops.lists.advice import with_checked_sheet_advice
 from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.cross_listing import (
@@ -38,7 +39,16 @@ from ops.lists.request_builder import RequestBuilder
 from ops.lists.request_import import CrossListing as CrossListing
 from ops.lists.request_import import RequestImport as RequestImport
 from ops.lists.request_import import with_first_preference, with_named_room
-from ops.lists.request_rows import CROSS_LISTING, SECTIONS, WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
+from ops.lists.request_rows import (
+    CRN,
+    CROSS_LISTING,
+    GROUP,
+    SECTIONS,
+    WEEKDAYS,
+    WEEKS,
+    ParsedRequestRow,
+    RequestRowParser,
+)
 from ops.lists.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from ops.lists.request_table import find_request_table
 from ops.lists.tables.columns import (
@@ -62,9 +72,10 @@ from ops.lists.values.meanings import Answers
 from ops.lists.values.summary import ColumnTable, summarize_columns
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requested_dates import week_numbering_calendar
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
+from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 
 _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|noon|\b(?:a|to|bis)\b)+", re.IGNORECASE)
@@ -185,7 +196,8 @@ def _read_source(
         file_sha256=source.sha256,
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
-        skipped_faculty_ids=_faculties_of_skipped_rows(whole_table, records, row_parser),
+        skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
+        roomless_sections=_find_roomless_sections(table, records, left_out, row_parser),
     )
     errors = [*result.problems, *result.row_errors]
     columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
@@ -216,19 +228,23 @@ class _Record(NamedTuple):
     is_parallel: bool = False
 
 
-def _faculties_of_skipped_rows(
-    table: DetectedTable, records: Sequence[_Record], row_parser: RequestRowParser
-) -> frozenset[int | None]:
-    """Return the faculties with courses that request nothing, such as cancelled ones. The list still covers them."""
+def _find_roomless_sections(
+    table: DetectedTable, records: Sequence[_Record], left_out: Sequence[SkippedRow], row_parser: RequestRowParser
+) -> frozenset[RoomlessSection]:
+    """Return the sections of the readable rows that request nothing, such as cancelled and online ones."""
     requested = {(row.sheet, row.line) for record in records for row in record.rows}
-    faculty_ids = set()
+    unclear = {(row.faculty_id, section_name(row.program, row.group)) for row in left_out}
+    sections = set()
     for row in table.rows:
-        if (row.sheet, row.line) not in requested:
-            # A caption or a footer has only one text, and must not put the default faculty's bookings at risk.
-            is_course = row_parser.program(row) and len({cell for cell in row.cells if cell.strip()}) > 1
-            if is_course or row.meaning.skipped_by:
-                faculty_ids.add(row_parser.faculty_id(row))
-    return frozenset(faculty_ids)
+        if (row.sheet, row.line) in requested:
+            continue
+        faculty_id = row_parser.faculty_id(row)
+        name = section_name(row_parser.program(row), clean_text(table.cell(row, GROUP)))
+        # A caption or a footer has only one text, which may also be the name of a course.
+        is_course = row_parser.program(row) and len({cell for cell in row.cells if cell.strip()}) > 1
+        if is_course and (faculty_id, name) not in unclear:
+            sections.add(RoomlessSection(faculty_id, name, table.cell(row, CRN)))
+    return frozenset(sections)
 
 
 def _build_requests(

@@ -68,6 +68,12 @@ def means_no_time(cell: str) -> bool:
     return not words or means_no(cell) or _HAS_NO_TIME.search(words) is not None
 
 
+def means_no_room(cell: str) -> bool:
+    """Return whether a cell has a text such as `Online` or `Cancelled` instead of a room."""
+    words = _normalized_words(_without_remark(cell))
+    return bool(_IS_ONLINE.fullmatch(words) or _IS_CANCELLED.fullmatch(words))
+
+
 def is_undecided(cell: str) -> bool:
     """Return whether a cell is empty, or only says that its value is not known yet, as `TBA` does."""
     return is_placeholder(cell) or _IS_UNDECIDED.fullmatch(_normalized_words(cell)) is not None
@@ -95,8 +101,7 @@ def suggest_status_columns(table: DetectedTable) -> DetectedTable:
             continue
         words = _title_words(table, index)
         places = table.distinct_cells(index) if is_room_title(title) or is_building_title(title) else ()
-        texts = (_normalized_words(_without_remark(place)) for place in places)
-        has_roomless_place = any(_IS_ONLINE.fullmatch(text) or _IS_CANCELLED.fullmatch(text) for text in texts)
+        has_roomless_place = any(map(means_no_room, places))
         if has_roomless_place or (words and (words <= _STATUS_WORDS | _MODE_WORDS or words <= _TYPE_WORDS)):
             extras[index] = STATUS
         elif _IS_CANCELLED.fullmatch(_normalized_words(title)) or words == {"online"}:

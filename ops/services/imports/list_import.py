@@ -204,6 +204,7 @@ class ListImport:
             follows_steps=True,
             releasable=self._releasable_ids,
             exported=self.parsed_file.exported,
+            roomless_sections=self.parsed_file.roomless_sections,
         )
 
         def preview_on(state: Fold) -> Iterator[PlanningProgress | ListPreview]:

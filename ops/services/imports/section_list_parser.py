@@ -16,6 +16,7 @@ from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
 from ops.lists.courses.accounts import read_accounts, with_instructors_of_rows
 from ops.lists.courses.details import fit_details_to_limits
 from ops.lists.courses.named_rooms import RoomFinder
+from ops.lists.courses.roomless_rows import means_no_room
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
@@ -31,8 +32,9 @@ from ops.services.json_types import INTEGER_MAX, Input
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import dated_spans, resolve_dates
-from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text
+from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text, section_name
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 CELL_CHARS_MAX: Final = 1_000
@@ -169,8 +171,21 @@ def parse_section_list(
         if index not in request_of
     ]
     keeps_rooms = any(row.room is not None for row in rows)
-    parsed_file = replace(parsed_file, requests=requests, skipped_rows=left_out, keeps_rooms=keeps_rooms)
+    roomless = frozenset(_find_roomless_sections(rows, left_out))
+    parsed_file = replace(
+        parsed_file, requests=requests, skipped_rows=left_out, keeps_rooms=keeps_rooms, roomless_sections=roomless
+    )
     return ParsedList(parsed_file, request_of, notes)
+
+
+def _find_roomless_sections(rows: Sequence[Section], left_out: Sequence[SkippedRow]) -> Iterator[RoomlessSection]:
+    """Yield the sections of the rows that need no room. Unlike a file's, they are unclear, and so keep their rooms."""
+    for skipped in left_out:
+        row = rows[skipped.row.line - 1]
+        has_no_times = any(reason.code == "no_hours" for reason in skipped.reasons)
+        requests_nothing = row.classrooms == 0 and not row.labs
+        if has_no_times or requests_nothing or means_no_room(cell_text(row.room)):
+            yield RoomlessSection(skipped.faculty_id, section_name(skipped.program, skipped.group))
 
 
 def _fields_used_in_list(rows: Sequence[Section]) -> Iterator[str]:

@@ -53,7 +53,15 @@ class ImportOptions(NamedTuple):
     spread: bool = False
 
 
-@added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable", "exported")])
+class RoomlessSection(NamedTuple):
+    """The section of a row that needs no room, such as a cancelled or online one."""
+
+    faculty_id: int | None
+    name: str
+    crn: str = ""
+
+
+@added_fields("is_operator", later=[("keeps_rooms", "follows_steps", "releasable", "exported"), ("roomless_sections",)])
 class ListContext(NamedTuple):
     """What the sender knows about a list and its term.
 
@@ -67,6 +75,7 @@ class ListContext(NamedTuple):
         missing, or as having a missing member. No other is released.
     exported: If the list is an export of this term, the keys of the bookings that stay as they are. A request with
         such a key is unchanged.
+    roomless_sections: The list covers these sections, but not the rest of their faculties, even if they are `unclear`.
     """
 
     history: ImportHistory = ImportHistory()
@@ -77,3 +86,4 @@ class ListContext(NamedTuple):
     follows_steps: bool = False
     releasable: Collection[str] | None = None
     exported: Collection[tuple[int, str]] | None = None
+    roomless_sections: Collection[RoomlessSection] = frozenset()

@@ -247,15 +247,15 @@ class ListComparison:
         self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], state: WriteModel
     ) -> None:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
-        faculty_ids, sent_keys = self._coverage.faculty_ids, untimed_keys(requests, state)
+        sent_keys = untimed_keys(requests, state)
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
-            if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
+            if booking in self._pairing.paired or not self._coverage.includes_booking(booking):
                 continue
-            has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in booking.origin.members)
+            has_all_members = self._coverage.includes_all_members(booking)
             if keys := self._coverage.unclear_keys(booking):
                 self.unclear += [(key, booking) for key in keys]
-            elif has_all_faculties and booking.request.key not in sent_keys and self._may_be_missing(booking):
+            elif has_all_members and booking.request.key not in sent_keys and self._may_be_missing(booking):
                 self.missing.append(booking)
             elif booking.is_active and booking.outcome.fit.hours and booking not in self.missing_members:
                 is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)

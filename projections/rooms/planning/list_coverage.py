@@ -11,7 +11,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.planning.changed_meanings import source_key
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.regrouping import Section
+from projections.rooms.planning.regrouping import Section, sections_of
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_pairing import ListRow
 from projections.rooms.planning.term_bookings import TermBooking
@@ -19,22 +19,44 @@ from projections.rooms.planning.unstated_fields import is_in_exam_list
 
 
 class ListCoverage:
-    """The faculties and the kind of a list, and the sections whose rows could not be read."""
+    """The faculties and the kind of a list, and the sections whose rows could not be read.
+
+    A row that needs no room covers only its own section, because its faculty's classes may come from another file.
+    """
 
     def __init__(self, requests: Sequence[ImportedRequest], rows: Sequence[ListRow], context: ListContext) -> None:
         self._rows, self._context = rows, context
         self.faculty_ids = {request.faculty_id for request in requests}
         self.faculty_ids.update(faculty_id for request in requests for faculty_id, _ in request.members)
+        self._crns_by_roomless_section = defaultdict[tuple[int | None, str], set[str]](set)
+        for faculty_id, name, crn in context.roomless_sections:
+            key = faculty_id, name_key(name)
+            # A release that the sender may not make would stop the whole import. An unclear row releases nothing.
+            if context.faculty_ids is None or faculty_id in context.faculty_ids or key in context.unclear:
+                self._crns_by_roomless_section[key].add(crn)
         self._faculty_ids_by_unclear_section = defaultdict[str, list[int | None]](list)
         for faculty_id, name in context.unclear:
             self._faculty_ids_by_unclear_section[name].append(faculty_id)
-            if faculty_id is not None:
+            if faculty_id is not None and (faculty_id, name) not in self._crns_by_roomless_section:
                 self.faculty_ids.add(faculty_id)
+
+    def includes_booking(self, booking: TermBooking) -> bool:
+        """Return whether the list has a booking's faculty, or a row of its first section that needs no room."""
+        faculty_id = booking.request.faculty_id
+        if faculty_id in self.faculty_ids:
+            return True
+        crns = self._crns_by_roomless_section.get((faculty_id, name_key(booking.names[0])), ())
+        # In a list without section numbers, a course's online class differs from its others only in the CRN.
+        row_id = booking.origin.row_id
+        return any(not crn or not row_id or crn == row_id for crn in crns)
+
+    def includes_all_members(self, booking: TermBooking) -> bool:
+        return all(map(self._includes_section, sections_of(booking)))
 
     def covers_section(self, section: Section) -> bool:
         faculty_id, name = section
         unclear = self._faculty_ids_by_unclear_section.get(name_key(name), ())
-        return faculty_id in self.faculty_ids and {faculty_id, None}.isdisjoint(unclear)
+        return self._includes_section(section) and {faculty_id, None}.isdisjoint(unclear)
 
     def covers_activity(self, origin: Origin) -> bool:
         """Lists of classes and of exams say nothing about each other. Call this after pairing the rows."""
@@ -53,6 +75,10 @@ class ListCoverage:
                 if faculty_id is None or booking.belongs_to(name, faculty_id):
                     keys.append((faculty_id, name_key(name)))
         return list(dict.fromkeys(keys))
+
+    def _includes_section(self, section: Section) -> bool:
+        faculty_id, name = section
+        return faculty_id in self.faculty_ids or (faculty_id, name_key(name)) in self._crns_by_roomless_section
 
     @cached_property
     def _unclear_by_source(self) -> dict[str, tuple[int | None, str]]:

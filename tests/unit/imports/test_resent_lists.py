@@ -1,4 +1,4 @@
-"""How a list that is sent again is divided, and which faculties it covers."""
+"""How a list that is sent again is divided."""
 
 from __future__ import annotations
 
@@ -78,12 +78,3 @@ def test_command_reads_a_list_once():
 def test_json_rows_keep_rooms_if_any_has_the_field():
     assert parse(ROW | {"room": ""}).parsed_file.keeps_rooms
     assert not parse(ROW).parsed_file.keeps_rooms
-
-
-@pytest.mark.parametrize(
-    ("row", "faculty_ids"),
-    [("2,Law,Mo 8-10,Cancelled", {2}), ("2,Law,Mo 8-10,Online", {2}), (",Law,TBA,", {2}), (",Printed today,,", set())],
-)
-def test_list_covers_a_faculty_whose_courses_need_no_room(row, faculty_ids):
-    text = f"Faculty,Course,Hours,Status\n1,Art,Mo 8-10,\n{row}\n"
-    assert requests.read_requests(text.encode(), TERM, FACULTIES, faculty_id=2).skipped_faculty_ids == faculty_ids

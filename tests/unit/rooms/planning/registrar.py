@@ -135,6 +135,7 @@ class Registrar:
             faculty_ids,
             keeps_rooms=keeps_rooms,
             follows_steps=True,
+            roomless_sections=imported.roomless_sections,
         )
         dry_run = ImportPreview(machine, self.seq, self.driver.now_us, FACULTIES)
         preview = dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options), context=context)
