@@ -80,6 +80,11 @@ class CourseList(NamedTuple):
                 sections.setdefault(section_of_row(cells), []).append(cells)
         return sections
 
+    def covered_faculties(self, section):
+        """Return the faculties whose bookings of a section the list covers. A cancelled row covers only its own."""
+        faculties = {row["Faculty"] for rows in self.sections.values() for row in rows}
+        return faculties | {row["Faculty"] for row in self.rows if section_of_row(row) == section}
+
     def conflicts_in(self, outcome):
         """Return the reason for each conflict that an import of this list reports, by section."""
         conflicts = (result for result in outcome.rows if result["change"] == "conflicting")

@@ -286,7 +286,7 @@ def _(case):
     booking = case.booking_before(case.subject)
     if case.listed:
         has_left = booking.state == "released" and booking.ending_step().reason in (IMPORT_UNDONE, ROW_MISSING)
-        return has_left or not booking.origin or booking.faculty_id not in {row["Faculty"] for row in case.listed.rows}
+        return has_left or not booking.origin or booking.faculty_id not in case.listed.covered_faculties(case.section)
     return case.kind != "undo_import"
 
 
@@ -642,7 +642,7 @@ def _(case):
     former = {case.booking_before(each).faculty_id for each in case.change.coming(case.before) or case.before}
     if not case.change.coming(case.before):  # its meetings may all be cancelled
         former.update(row["Faculty"] for row in case.former_rows)
-    return case.rows and former - {row["Faculty"] for row in case.listed.rows}
+    return case.rows and former - case.listed.covered_faculties(case.section)
 
 
 @allows("last_list", "bookings keep the values of an omitted column")

@@ -73,10 +73,11 @@ class Story:
 
     def missing_from(self, listed):
         """Return the sections that have left a list. It says nothing about a faculty that it lacks."""
-        faculties = {row["Faculty"] for row in listed.rows}
         earlier = {section for section, kind in self.kinds.items() if kind == listed.kind}
         booked = {
-            each.section for each in self.timetable if each.day >= self.today and self.faculty_of(each) in faculties
+            each.section
+            for each in self.timetable
+            if each.day >= self.today and self.faculty_of(each) in listed.covered_faculties(each.section)
         }
         return (earlier & booked) - listed.sections.keys()
 

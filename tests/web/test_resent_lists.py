@@ -84,3 +84,14 @@ def test_class_keeps_its_room_when_a_missing_member_is_released(site, term, prev
     assert booked_classes(site, term) == [["Botany 01"]]
     (booking,) = site.rows("allocations", "--term", term)
     assert booking["classrooms"] == [f"{term}-1"]
+
+
+def test_online_row_releases_only_its_own_section(site, term, preview):
+    preview("2,Torts,01,20,Th 8-10,\n2,Ethics,01,20,Fr 8-10,\n").submit()
+    page = preview(ART + "2,Torts,01,20,Th 8-10,Online\n")
+    assert page.text("#counts .missing") == "1 missing"
+
+    page.check("Also release the missing one")
+    page.click("Update the preview")
+    page.submit()
+    assert booked_classes(site, term) == [["Art 01"], ["Ethics 01"]]
