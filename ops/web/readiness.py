@@ -94,8 +94,7 @@ class ReadinessMiddleware:
 
     def _should_refuse(self) -> bool:
         """Return whether grant holders have another interface to try. If not, outdated pages are better than none."""
-        # Grants are shared from the activation on, which may be in the unread part of the log.
-        return self._has_peers and (self._config.logged.is_active or self._follower.is_starting())
+        return self._has_peers and self._config.logged.is_active
 
     def _choose_responder(self, scope: Scope, is_refused: bool) -> ASGIApp:
         if scope["type"] != "http":
