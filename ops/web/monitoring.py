@@ -121,13 +121,16 @@ class _WebMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
         is_ready = self._follower.why_not_ready() is None
         yield GaugeMetricFamily("aulario_web_ready", "1 while this interface is level with a primary.", value=is_ready)
-        if self._follower.positions.is_started:
-            lag = max(self._follower.positions.primary_seq - self._follower.history.seq, 0)
+        positions = self._follower.positions
+        if positions.is_started:
+            lag = max(positions.primary_seq - self._follower.history.seq, 0)
             yield GaugeMetricFamily(
                 "aulario_web_lag_events",
                 "Events up to the primary's last known position that are not read yet.",
                 value=lag,
             )
+        # Until the first question succeeds or fails, the age is that of the last event, and would look like an outage.
+        if positions.confirmed_at is not None or positions.failure is not None:
             age_s = (read_clock().wall_us - self._follower.current_until_us()) / 1e6
             yield GaugeMetricFamily(
                 "aulario_web_unconfirmed_seconds",
