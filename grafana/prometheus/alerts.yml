@@ -150,7 +150,12 @@ groups:
         expr: |
           max by (cluster) (cluster_instance:aulario_web_ready:seen) < 0
           or max by (cluster) (cluster_instance:aulario_web_ready:seen) == 0
-            unless on (cluster) (cluster:rsm_primaries:sum == 0 or cluster:rsm_commit_waiting_seconds:newest > 2)
+            unless on (cluster) (
+              cluster:rsm_primaries:sum == 0
+              or cluster:rsm_commit_waiting_seconds:newest > 2
+              # The primary needs a server that is down.
+              or cluster:rsm_in_sync:primary > sum by (cluster) (up{job="aulario-server"})
+            )
         for: 15s
         labels:
           severity: critical

@@ -392,6 +392,33 @@ tests:
               description: "Pages, the API and feeds are unavailable. `aulario status` names the process or link at fault."
               runbook_url: "docs/operate/troubleshooting.md#nowebinterface"
               summary: "No web interface of cluster c is ready"
+  - name: "NoWebInterface: silent while the primary needs a dead backup, but not once it serves alone"
+    interval: 15s
+    input_series:
+      - series: 'aulario_web_ready{cluster="c", instance="web-a", job="aulario-web"}'
+        values: "1 0+0x15"
+      - series: 'up{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "1+0x16"
+      - series: 'up{cluster="c", instance="server-b", job="aulario-server"}'
+        values: "1 0+0x15"
+      - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", role="primary"}'
+        values: "1+0x16"
+      - series: 'rsm_in_sync{cluster="c", instance="server-a", job="aulario-server"}'
+        values: "2+0x8 1+0x7"
+    alert_rule_test:
+      - alertname: NoWebInterface
+        eval_time: 2m
+        exp_alerts: []
+      - alertname: NoWebInterface
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Pages, the API and feeds are unavailable. `aulario status` names the process or link at fault."
+              runbook_url: "docs/operate/troubleshooting.md#nowebinterface"
+              summary: "No web interface of cluster c is ready"
   - name: "FacultyMissing and NoFaculty: one faculty stops, then the other, then both return"
     interval: 15s
     input_series:
