@@ -162,6 +162,46 @@ groups:
             or round(increase(aulario_holds_expired_total[5m]))
           )
 
+      # The counters of which dashboards show every increment: results and failed HTTP writes by `status`, and
+      # switchovers by `kind`. The label `started` gives a restarted process new series, so that none ever resets.
+      - record: process_kind_status:aulario_outcomes:total
+        expr: |
+          sum by (cluster, instance, kind, status) (
+            (
+              aulario_results_total{job=~"aulario-(faculty|web)"}
+              or aulario_direct_results_total
+              or aulario_http_response_seconds_count{status="5xx", method!~"GET|HEAD"}
+              or label_replace(0 * aulario_web_ready, "status", "5xx", "", "")
+              or rsm_failovers_total{kind="switchover"}
+            )
+            # A series that the last scrape lacked is left from an earlier process, if Prometheus restarted too.
+            unless (
+              timestamp(aulario_results_total)
+              or timestamp(aulario_direct_results_total)
+              or timestamp(aulario_http_response_seconds_count{status="5xx"})
+            ) < on (cluster, instance) group_left () max by (cluster, instance) (timestamp(up{job=~"aulario-.+"}))
+          )
+          * on (cluster, instance) group_left (started)
+            count_values by (cluster, instance) (
+              "started", max by (cluster, instance) (process_start_time_seconds{job=~"aulario-.+"})
+            )
+
+      # Their increments since the previous evaluation (`offset 1ms`); add them up with sum_over_time(). A new series
+      # counts from zero, unless its process ran unobserved for 15 minutes: its count may then be old, or known already.
+      - record: cluster_kind_status:aulario_outcomes:new
+        expr: |
+          sum by (cluster, kind, status) (
+            clamp_min(
+              process_kind_status:aulario_outcomes:total
+                - last_over_time(process_kind_status:aulario_outcomes:total[15m] offset 1ms),
+              0
+            )
+            or process_kind_status:aulario_outcomes:total and on (cluster, instance) (
+              process_kind_status:aulario_outcomes:total offset 1ms
+              or process_start_time_seconds{job=~"aulario-.+"} > time() - 900
+            )
+          )
+
       # The epoch of each responding server that reports the primary role.
       - record: cluster_instance:rsm_epoch:primary
         expr: |
@@ -177,6 +217,37 @@ groups:
           max by (cluster, term, kind, state) (
             aulario_rooms and on (cluster, instance) topk by (cluster) (1, cluster_instance:rsm_epoch:primary)
           )
+
+  # Web interfaces are scraped at different times. Rules that ran only once per scrape interval could miss the moment at
+  # which all their samples show an outage.
+  - name: aulario-outages
+    interval: 2s
+    rules:
+      # Unix time at which any web interface was last known to be current. The rule keeps its previous value, because a
+      # restarted interface knows only the time of the last event, which may be days ago. Without a previous value it
+      # starts at the present, because a healthy interface may not have been scraped yet.
+      - record: cluster:aulario_web_confirmed_timestamp_seconds:max
+        expr: |
+          max by (cluster) (
+            timestamp(aulario_web_unconfirmed_seconds) - clamp_min(aulario_web_unconfirmed_seconds, 0)
+            or last_over_time(cluster:aulario_web_confirmed_timestamp_seconds:max[5m])
+            or max by (cluster) (timestamp(aulario_web_unconfirmed_seconds))
+          )
+          and on (cluster) aulario_web_unconfirmed_seconds
+
+      # How long no web interface has been current, as of their last scrapes. Idle interfaces ask the primary every two
+      # seconds, so less than three count as 0.
+      - record: cluster:aulario_web_outage_seconds:current
+        expr: |
+          min by (cluster) (
+            (
+              timestamp(aulario_web_unconfirmed_seconds)
+                - on (cluster) group_left () cluster:aulario_web_confirmed_timestamp_seconds:max
+              # An interface's own value is lower if its scrape was stored after the rule above had run.
+              < aulario_web_unconfirmed_seconds or aulario_web_unconfirmed_seconds
+            ) unless on (cluster, instance) up == 0
+          ) >= 3 and cluster:aulario_web_confirmed_timestamp_seconds:max
+          or 0 * cluster:aulario_web_confirmed_timestamp_seconds:max
 
   # Reading 15 days of samples at every scrape would be too slow.
   - name: aulario-history

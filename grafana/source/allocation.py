@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Final
 
 from grafana.source.panels import (
@@ -23,8 +22,29 @@ from grafana.source.panels import (
     Row,
     stat,
 )
-from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
-from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, REQUESTERS, STATUS_COLORS, results
+from grafana.source.promql import (
+    CLUSTER,
+    FACULTIES,
+    SERVERS,
+    WINDOW,
+    current,
+    estimated_count,
+    peak,
+    quantiles,
+    rate,
+    recorded_count,
+    while_up,
+)
+from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, STATUS_COLORS
+
+_REQUESTERS: Final = f'{CLUSTER}, job=~"aulario-(faculty|web)"'
+"""The processes that send requests for rooms to the servers."""
+
+_ACCEPTED: Final = 'status="ACCEPTED"'
+_ANY_RESULT: Final = 'status!="", status!="5xx"'
+_WITHOUT_REFUSED: Final = (
+    "Requests that a web interface refused have no result; see Failed requests on the Cluster dashboard."
+)
 
 _WITH_PRIMARY: Final = "and on (cluster) cluster:rsm_primaries:sum > 0"
 """Without a primary, a recorded series can only be left from earlier."""
@@ -36,13 +56,8 @@ def _rooms(matchers: str, by: str = "cluster, term") -> str:
     return f"sum by ({by}) ({rooms}) {_WITH_PRIMARY}"
 
 
-def _results_in_range(status: str | None = None) -> str:
-    in_range = partial(events, window="$__range", window_s="$__range_s")
-    return f"sum by (cluster) ({results(in_range, status)})"
-
-
-def _rate(metric: str, matchers: str) -> str:
-    return f"rate({metric}{{{matchers}}}{WINDOW})"
+def _results_in_range(matchers: str) -> str:
+    return f"sum by (cluster) ({recorded_count(matchers, '$__range')})"
 
 
 def _leg(leg: str, title: str, description: str, matchers: str) -> Panel:
@@ -59,14 +74,21 @@ def _proposal_leg(leg: str, title: str, description: str, matchers: str) -> Pane
     return _leg(leg, title, description, matchers)._replace(no_data=no_data)
 
 
-def _throughput(title: str, label: str, legend: str, names: str | None = None, width: int = 12) -> Panel:
-    """Plot results per second by `label`. `names` is an info metric that adds a `name` to the series that have one."""
-    rates = f"sum by (cluster, {label}) ({results(_rate)})"
-    if names is not None:
-        last_known = f"last_over_time({names}{{{REQUESTERS}}}{WINDOW})"  # a rate outlasts a failed scrape
-        on, info = f"on (cluster, {label})", f"topk by (cluster, {label}) (1, {last_known})"
-        rates = f"{rates} * {on} group_left (name) {info} or {on} {rates}"
-    query = Query(rates, legend)
+def _result_rates(label: str) -> str:
+    """Count each result once: at its faculty or web interface, or for a command at the server."""
+    rates = f"{rate('aulario_results_total', _REQUESTERS)} or {rate('aulario_direct_results_total')}"
+    return f"sum by (cluster, {label}) ({rates})"
+
+
+def _with_faculty_names(expr: str) -> str:
+    """Add the label `name`. Servers export no names, so a faculty that only commands use may have none."""
+    named = f"last_over_time(aulario_faculty_info{{{CLUSTER}}}{WINDOW})"  # a rate outlasts a failed scrape
+    unnamed = f"last_over_time(aulario_results_total{{{CLUSTER}}}{WINDOW}) >= bool 0"
+    names = f"topk by (cluster, faculty) (1, {named} or on (cluster, faculty) {unnamed})"
+    return f"{expr} * on (cluster, faculty) group_left (name) {names}"
+
+
+def _throughput(title: str, query: Query, width: int = 12) -> Panel:
     description = "Results returned to clients per second."
     return Panel(title, description, REQUEST_RATE, (query,), kind=Kind.STACK, width=width, ranked=True)
 
@@ -107,9 +129,9 @@ _OVERVIEW: Final = (
     ),
     stat(
         "Granted",
-        "Share of the results in the selected time that were ACCEPTED.",
+        f"Share of the results in the selected time that were ACCEPTED. {_WITHOUT_REFUSED}",
         SHARE,
-        f"{_results_in_range('ACCEPTED')} / {_results_in_range()}",
+        f"{_results_in_range(_ACCEPTED)} / {_results_in_range(_ANY_RESULT)}",
         Limit(None, FAIR),
         Limit(0.8, GOOD),
         no_data=NO_REQUESTS_TILE,
@@ -118,7 +140,7 @@ _OVERVIEW: Final = (
         "Slow requests",
         "Share slower than half a second, over the last five minutes. The objective is 1%.",
         SHARE,
-        while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", REQUESTERS),
+        while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", _REQUESTERS),
         Limit(None, GOOD),
         Limit(0.01, FAIR),
         Limit(0.144, BAD),
@@ -128,7 +150,7 @@ _OVERVIEW: Final = (
         "In progress",
         "Transactions that faculties and web interfaces have started and not finished.",
         COUNT,
-        f"sum by (cluster) ({current('aulario_inflight', REQUESTERS)})",
+        f"sum by (cluster) ({current('aulario_inflight', _REQUESTERS)})",
         Limit(None, GOOD),
         Limit(5_000, FAIR),
         no_data=_NO_FACULTY_TILE,
@@ -140,13 +162,13 @@ _OVERVIEW: Final = (
         "program",
         "Whole request",
         "New bookings only, at the faculty or web interface. The Cluster dashboard has all writes.",
-        REQUESTERS,
+        _REQUESTERS,
     ),
     Panel(
         "Results by status",
-        "Results returned to clients, per step.",
+        f"Results returned to clients, per step. {_WITHOUT_REFUSED}",
         COUNT,
-        (Query(f"sum by (cluster, status) ({results(events)})", "{{status}}"),),
+        (Query(recorded_count(_ANY_RESULT), "{{status}}"),),
         kind=Kind.BARS,
         ranked=True,
         colors=STATUS_COLORS,
@@ -158,13 +180,17 @@ _OVERVIEW: Final = (
 _LOAD: Final = Row(
     "Load",
     (
-        _throughput("Throughput by faculty", "faculty", "{{faculty}} {{name}}", "aulario_faculty_info", width=24),
-        _throughput("Throughput by pattern", "pattern", "{{pattern}}"),
+        _throughput(
+            "Throughput by faculty",
+            Query(_with_faculty_names(_result_rates("faculty")), "{{faculty}} {{name}}"),
+            width=24,
+        ),
+        _throughput("Throughput by pattern", Query(_result_rates("pattern"), "{{pattern}}")),
         Panel(
             "Refused requests",
             "Refused without effect: a queue or quota is full, or the server is not the primary.",
             REQUEST_RATE,
-            (Query(f"sum by (cluster, code) (rate(aulario_refusals_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
+            (Query(f"sum by (cluster, code) ({rate('aulario_refusals_total')})", "{{code}}"),),
             (Limit(None, GOOD), Limit(10, BAD)),
             ranked=True,
         ),
@@ -172,7 +198,7 @@ _LOAD: Final = Row(
             "Repeated requests",
             "Retries that were answered with the original result.",
             REQUEST_RATE,
-            (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "retries"),),
+            (Query(f"sum by (cluster) ({rate('aulario_duplicates_total')})", "retries"),),
         ),
         Panel(
             "In flight",
@@ -191,9 +217,10 @@ _SHORTAGES: Final = Row(
             "Allocation alerts",
             "Alerts written to the log, per step.",
             COUNT,
-            (Query(f"max by (cluster, code) ({events('aulario_alerts_total')})", "{{code}}"),),
+            (Query(f"max by (cluster, code) ({estimated_count('aulario_alerts_total')})", "{{code}}"),),
             kind=Kind.BARS,
             ranked=True,
+            is_estimate=True,
         ),
         Panel(
             "Mobile labs",
@@ -221,8 +248,9 @@ _SHORTAGES: Final = Row(
             "Expired holds",
             "Proposals that no faculty answered in time, per step.",
             COUNT,
-            (Query(f"max by (cluster) ({events('aulario_holds_expired_total')})", "holds"),),
+            (Query(f"max by (cluster) ({estimated_count('aulario_holds_expired_total')})", "holds"),),
             kind=Kind.BARS,
+            is_estimate=True,
         ),
         Panel(
             "Unsent mail",

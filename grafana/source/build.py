@@ -36,7 +36,7 @@ TILE_HEIGHT: Final = 3
 """Two lines of tiles and two of graphs fit a window that is 900 pixels high."""
 
 BARS_MAX: Final = 120
-"""Steps in a bar graph. More would make the bars invisibly thin, and counting events is costly at every step."""
+"""Steps in a bar graph. More would make the bars invisibly thin."""
 
 COLUMN_MIN_PX: Final = 85
 DATE_COLUMN_PX: Final = 170
@@ -49,6 +49,8 @@ PRIMARY_CHANGES: Final = (
 """Unix time in milliseconds at which each primary took its role. The annotation uses the value as its time."""
 
 CRITICAL_ALERTS: Final = f"max by (cluster, alertname) (max_over_time({firing('critical')}[$__interval]))"
+
+ESTIMATE_NOTE: Final = "An estimate: it omits what a process counted before its first scrape."
 
 _TILES: Final = (Kind.STAT, Kind.STATS, Kind.NAMES)
 
@@ -190,7 +192,7 @@ def _time_series(panel: Panel) -> Any:
     if panel.unit in (COUNT, REQUEST_RATE, EVENT_RATE, MESSAGE_RATE, SHARE):
         builder.axis_soft_max(1)  # otherwise a line at 0 gets an axis up to 100
     if panel.unit == COUNT:
-        builder.decimals(0)
+        builder.decimals(1 if panel.is_estimate else 0)
     if panel.kind is Kind.POINTS:
         builder.show_points(display.VisibilityMode.ALWAYS).point_size(3).line_width(1)
     if panel.kind is Kind.BARS:
@@ -221,16 +223,27 @@ def _legend(panel: Panel) -> common.VizLegendOptions:
     return legend.calcs(["sum"] if is_bars else ["last", "max"]).sort_by("Total" if is_bars else "Max").sort_desc(True)
 
 
-def _missing_data_mapping(text: str, index: int = 0) -> model.SpecialValueMap:
+def _missing_data_mapping(text: str, index: int) -> model.SpecialValueMap:
     result = model.ValueMappingResult(text=text, color=MISSING, index=index)
     return model.SpecialValueMap(model.DashboardSpecialValueMapOptions(model.SpecialValueMatch.NULL_AND_NAN, result))
 
 
+def _state_mapping(panel: Panel) -> model.ValueMap:
+    texts = {
+        str(value): model.ValueMappingResult(text=state.text, color=state.color, index=index)
+        for index, (value, state) in enumerate(panel.states.items())
+    }
+    return model.ValueMap(options=texts)
+
+
 def _stat(panel: Panel) -> Any:
     """Build a stat panel. Without the mapping, Grafana would show missing data in the base threshold's color."""
+    mappings: list[model.ValueMapping] = [_missing_data_mapping(panel.no_data, len(panel.states))]
+    if panel.states:
+        mappings.append(_state_mapping(panel))
     builder = (
         _configure(stat.Panel(), panel)
-        .mappings([_missing_data_mapping(panel.no_data)])
+        .mappings(mappings)
         .reduce_options(common.ReduceDataOptions().calcs(["last"]).values(False))
         .color_mode(display.BigValueColorMode.BACKGROUND)
         .graph_mode(display.BigValueGraphMode.NONE)
@@ -274,17 +287,13 @@ def _table(panel: Panel) -> Any:
 
 
 def _timeline(panel: Panel) -> Any:
-    texts = {
-        str(value): model.ValueMappingResult(text=state.text, color=state.color, index=index)
-        for index, (value, state) in enumerate(panel.states.items())
-    }
     return (
         _configure(statetimeline.Panel(), panel)
         .no_value(panel.no_data)
         # Grafana omits the legend in the default color mode, a gradient, and ignores the mappings in threshold mode.
         .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.FIXED).fixed_color(MISSING))
         # Without a mapping for gaps, the legend would list the empty panel's text as a state.
-        .mappings([model.ValueMap(options=texts), _missing_data_mapping("no data", len(texts))])
+        .mappings([_state_mapping(panel), _missing_data_mapping("no data", len(panel.states))])
         .merge_values(True)
         .show_value(display.VisibilityMode.AUTO)
         .row_height(0.8)
@@ -312,7 +321,7 @@ def _configure(builder: Any, panel: Panel) -> Any:
     steps = [model.Threshold(value=limit.value, color=limit.color) for limit in panel.limits]
     return (
         builder.title(panel.title)
-        .description(panel.description)
+        .description(f"{panel.description} {ESTIMATE_NOTE}" if panel.is_estimate else panel.description)
         .datasource(SOURCE)
         .unit(panel.unit)
         .thresholds(dashboard.ThresholdsConfig().mode(model.ThresholdsMode.ABSOLUTE).steps(steps))

@@ -34,10 +34,12 @@ from grafana.source.promql import (
     WINDOW,
     current,
     down,
-    events,
+    estimated_count,
     peak,
     quantile,
     quantiles,
+    rate,
+    recorded_count,
     while_up,
 )
 from grafana.source.shared import (
@@ -48,7 +50,6 @@ from grafana.source.shared import (
     NO_REQUESTS_TILE,
     STATUS_COLORS,
     process_usage,
-    results,
 )
 
 _PROCESS: Final = "{{instance}}"
@@ -68,9 +69,13 @@ def _failover_seconds(window: str, phases: str = "detect|promote") -> str:
     return f"sum by ({_FAILOVER}) (max by ({_FAILOVER}, phase) ({reported}))"
 
 
+def _reported_waits(window: str) -> str:
+    return f"max_over_time(aulario_failover_wait_seconds{{{CLUSTER}}}[{window}])"
+
+
 def _failover_wait(window: str) -> str:
     """Select the longest wait at any faculty or web interface, with the labels of its failover."""
-    reported = f"max by (cluster, epoch) (max_over_time(aulario_failover_wait_seconds{{{CLUSTER}}}[{window}]))"
+    reported = f"max by (cluster, epoch) ({_reported_waits(window)})"
     return f"({reported} + on (cluster, epoch) group_right () 0 * {_failover_times(window)})"
 
 
@@ -82,8 +87,8 @@ _WRITE_BUCKETS: Final = (
 
 _WHERE_MEASURED: Final = (
     "Each write counts once: a program's at its faculty, a form or API call at the web interface, and a command's at "
-    "the primary. Reads, previews and the rows of imports are left out. In a messenger: time to publish, at the "
-    "primary."
+    "the primary. Reads, previews, the rows of imports and writes that a web interface refused without sending them "
+    "are left out. In a messenger: time to publish, at the primary."
 )
 
 
@@ -93,7 +98,7 @@ def _latency(percent: int, window: str) -> str:
     writes = f"histogram_quantile({percent / 100}, sum by (cluster, le) ({rates})) >= 0"
     messages = quantile(percent, "chat_publish_seconds", CLUSTER, window=window)
     measuring = f'{CLUSTER}, job=~"aulario-(faculty|web|server)"'
-    return f"{while_up(writes, measuring)} or {while_up(messages, SERVERS)}"
+    return while_up(f"{writes} or {messages}", measuring)
 
 
 def _latency_tile(percent: int, title: str) -> Panel:
@@ -140,13 +145,25 @@ _OVERVIEW: Final = (
     _latency_tile(50, "Latency, median"),
     _latency_tile(99, "Latency, p99"),
     stat(
+        "Longest outage, 24 h",
+        "The longest time for which no web interface could confirm its log with a primary, which an API booking needs "
+        "first. The resolution is the scrape interval plus 3 s: the value can be off by that much, and a shorter "
+        "outage may be missed. While no interface runs, see the alert NoWebInterface. Not measured with NATS.",
+        SECONDS,
+        f"max_over_time(cluster:aulario_web_outage_seconds:current{{{CLUSTER}}}[24h])",
+        Limit(None, GOOD),
+        Limit(3, BAD),
+        no_data="Needs a web interface",
+    )._replace(states={0: State("none seen", GOOD)}),
+    stat(
         "Last failover took",
         "The longest wait of a request at a faculty or web interface. If no request spanned the failover: the time "
-        "until the new primary could serve. The table Failovers has both. Planned switchovers do not count.",
+        "until the new primary could serve. The table Failovers has both. It omits planned switchovers, waits at a "
+        "proxy, the retries of refused requests and outages without a change of primary; see Longest outage.",
         SECONDS,
         # A request that waited less than the servers needed was sent after the failover had begun.
-        f"({_failover_wait(_RETENTION)} > {_failover_seconds(_RETENTION)} or {_failover_seconds(_RETENTION)})"
-        f" and topk by (cluster) (1, {_failover_times(_RETENTION)})",
+        f"max by (cluster, epoch) ({_reported_waits(_RETENTION)} or {_failover_seconds(_RETENTION)})"
+        f" and on (cluster, epoch) topk by (cluster) (1, {_failover_times(_RETENTION)})",
         Limit(None, GOOD),
         Limit(3, BAD),
         no_data=_NO_FAILOVER_TILE,
@@ -178,7 +195,7 @@ _OVERVIEW: Final = (
         Limit(None, GOOD),
         Limit(1, BAD),
     ),
-    FIRING_ALERTS._replace(width=16),
+    FIRING_ALERTS._replace(width=12),
     Panel(
         "Latency",
         f"From a write to its answer. {_WHERE_MEASURED}",
@@ -190,13 +207,15 @@ _OVERVIEW: Final = (
     ),
     Panel(
         "Failed requests",
-        "Requests for rooms that were refused (UNAVAILABLE) or timed out (UNKNOWN), per step. Faculties count them, so "
-        "requests to a faculty that is down are missing. A denial for lack of rooms is not a failure.",
+        "Failures per step. UNAVAILABLE and UNKNOWN: requests for rooms that were refused or timed out. 5xx: a web "
+        "interface's errors and refusals for methods other than GET and HEAD. These include calls other than bookings, "
+        "and requests that a proxy then repeated successfully. A web request can count both as 5xx and by its result. "
+        "Requests to a process that is down are missing. A denial for lack of rooms is not a failure.",
         COUNT,
-        (Query(f"sum by (cluster, status) ({results(events, 'UNAVAILABLE|UNKNOWN')})", "{{status}}"),),
+        (Query(recorded_count('status=~"UNAVAILABLE|UNKNOWN|5xx"'), "{{status}}"),),
         kind=Kind.BARS,
-        no_data="Appears when Prometheus reaches a server or faculty",
-        colors=STATUS_COLORS,
+        no_data="Appears when Prometheus has loaded this release's recording.yml",
+        colors=STATUS_COLORS | {"5xx": "purple"},
     ),
     Panel(
         "Servers",
@@ -261,7 +280,7 @@ _REPLICATION: Final = Row(
             EVENT_RATE,
             (
                 Query(  # The commit point of a restarted server can be lower, which rate() takes for a counter reset.
-                    f"max by (cluster) (rate(rsm_commit_seq{{{CLUSTER}}}{WINDOW})"
+                    f"max by (cluster) ({rate('rsm_commit_seq')}"
                     f" unless resets(rsm_commit_seq{{{CLUSTER}}}{WINDOW}) > 0)",
                     "events",
                 ),
@@ -355,12 +374,7 @@ _EPOCHS: Final = Row(
             "Planned switchovers",
             "Times that a primary handed over its role, per step.",
             COUNT,
-            (
-                Query(
-                    "sum by (cluster) (" + events("rsm_failovers_total", f'{CLUSTER}, kind="switchover"') + ")",
-                    "switchovers",
-                ),
-            ),
+            (Query(recorded_count('kind="switchover"'), "switchovers"),),
             kind=Kind.BARS,
         ),
     ),
@@ -436,7 +450,7 @@ _STORAGE: Final = Row(
             "CPU",
             "Share of one core used by each process, without a server's workers.",
             SHARE,
-            lambda matchers: f"rate(process_cpu_seconds_total{{{matchers}}}{WINDOW})",
+            lambda matchers: rate("process_cpu_seconds_total", matchers),
         )._replace(limits=(Limit(None, GOOD), Limit(0.9, FAIR))),
     ),
     collapsed=True,
@@ -451,7 +465,7 @@ _REFUSED: Final = Row(
             COUNT,
             (
                 Query(
-                    f"sum by (cluster, instance, socket, reason) ({events('rsm_auth_refused_total')}) > 0",
+                    f"sum by (cluster, instance, socket, reason) ({estimated_count('rsm_auth_refused_total')}) > 0",
                     "{{instance}} {{socket}}: {{reason}}",
                 ),
             ),
@@ -459,6 +473,7 @@ _REFUSED: Final = Row(
             width=24,
             no_data="Appears when a process refuses a peer's key",
             ranked=True,
+            is_estimate=True,
         ),
         IGNORED_MESSAGES,
         Panel(
@@ -466,10 +481,14 @@ _REFUSED: Final = Row(
             "A few messages from an old epoch are normal at a role change. Log mismatches must stay at 0.",
             COUNT,
             (
-                Query(f"sum by (cluster, instance) ({events('rsm_stale_epoch_total')})", "{{instance}} stale epoch"),
+                Query(
+                    f"sum by (cluster, instance) ({estimated_count('rsm_stale_epoch_total')})",
+                    "{{instance}} stale epoch",
+                ),
                 Query(f"sum by (cluster, instance) ({peak('rsm_digest_mismatch_total')})", "{{instance}} log mismatch"),
             ),
             ranked=True,
+            is_estimate=True,
         ),
     ),
     collapsed=True,

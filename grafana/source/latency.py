@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from grafana.source.panels import BAD, COUNT, GOOD, SECONDS, Kind, Limit, Panel, Query, Row
-from grafana.source.promql import CLUSTER, events, peak, quantile
+from grafana.source.promql import CLUSTER, estimated_count, peak, quantile
 from grafana.source.shared import NO_REQUESTS
 
 _NO_WEB: Final = "Appears when Prometheus reaches a web interface"
@@ -28,11 +28,16 @@ LATENCY_DETAILS: Final = Row(
             "Writes at the primary",
             "Writes that the primary decided, per step. The retry of a logged write is not counted again.",
             COUNT,
-            (Query(f"sum by (cluster, operation) ({events('aulario_write_seconds_count')})", "{{operation}}"),),
+            (
+                Query(
+                    f"sum by (cluster, operation) ({estimated_count('aulario_write_seconds_count')})", "{{operation}}"
+                ),
+            ),
             kind=Kind.BARS,
             height=10,
             no_data=NO_REQUESTS,
             ranked=True,
+            is_estimate=True,
         ),
         Panel(
             "HTTP latency at the web interfaces, p95",

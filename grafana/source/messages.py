@@ -21,7 +21,7 @@ from grafana.source.panels import (
     State,
     stat,
 )
-from grafana.source.promql import CLUSTER, WINDOW, current, down, events, peak, quantiles
+from grafana.source.promql import CLUSTER, WINDOW, current, down, estimated_count, peak, quantiles, rate
 from grafana.source.shared import FIRING_ALERTS, IGNORED_MESSAGES, MEMORY
 
 _SERVICES: Final = f'{CLUSTER}, job=~"aulario-(binder|store)"'
@@ -81,8 +81,8 @@ _OVERVIEW: Final = (
         "Messages, adverts and notices per second. Each is delivered to many clients.",
         MESSAGE_RATE,
         (
-            Query(f"sum by (cluster) (rate(chat_published_total{{{CLUSTER}}}{WINDOW}))", "published"),
-            Query(f"sum by (cluster) (rate(chat_delivered_total{{{CLUSTER}}}{WINDOW}))", "delivered"),
+            Query(f"sum by (cluster) ({rate('chat_published_total')})", "published"),
+            Query(f"sum by (cluster) ({rate('chat_delivered_total')})", "delivered"),
         ),
     ),
     Panel(
@@ -132,18 +132,20 @@ _CLIENTS: Final = Row(
             "Missed events",
             "Events dropped because a client read too slowly, per step.",
             COUNT,
-            (Query(f"sum by (cluster) ({events('chat_missed_total')})", "events"),),
+            (Query(f"sum by (cluster) ({estimated_count('chat_missed_total')})", "events"),),
             kind=Kind.BARS,
             width=8,
+            is_estimate=True,
         ),
         Panel(
             "Lost clients",
             "Clients that timed out without signing out, per step.",
             COUNT,
-            (Query(f"sum by (cluster) ({events('chat_lost_total')})", "clients"),),
+            (Query(f"sum by (cluster) ({estimated_count('chat_lost_total')})", "clients"),),
             (Limit(None, GOOD), Limit(10, FAIR)),
             Kind.BARS,
             8,
+            is_estimate=True,
         ),
     ),
 )
@@ -188,7 +190,7 @@ _LOCKS: Final = Row(
             "Lock requests",
             "OK: granted. BUSY: other writers held the group for two seconds.",
             REQUEST_RATE,
-            (Query(f"sum by (cluster, code) (rate(chat_locks_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
+            (Query(f"sum by (cluster, code) ({rate('chat_locks_total')})", "{{code}}"),),
             kind=Kind.STACK,
             ranked=True,
             colors={"OK": GOOD, "BUSY": FAIR},

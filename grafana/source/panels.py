@@ -63,7 +63,7 @@ class Limit(NamedTuple):
 
 
 class State(NamedTuple):
-    """The text and color of one value in a state timeline."""
+    """The text and color of one value in a state timeline or a stat panel."""
 
     text: str
     color: str
@@ -77,7 +77,7 @@ class Panel(NamedTuple):
     or the total of its bars.
 
     `colors` maps the last word of a series' name to a fixed color. `label_columns` maps the labels that a table shows
-    to their headings.
+    to their headings. Set `is_estimate` on a graph of estimated counts, which may be fractions.
     """
 
     title: str
@@ -95,6 +95,7 @@ class Panel(NamedTuple):
     log_scale: bool = False
     label_columns: Mapping[str, str] = {}
     height: int = 7
+    is_estimate: bool = False
 
 
 class Row(NamedTuple):

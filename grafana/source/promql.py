@@ -1,4 +1,4 @@
-"""PromQL building blocks that give correct values at any time range and across restarts."""
+"""PromQL building blocks that work at any time range and scrape interval."""
 
 from __future__ import annotations
 
@@ -16,8 +16,6 @@ PROCESSES: Final = f'{CLUSTER}, job=~"aulario-.+"'
 
 WINDOW: Final = "[$__rate_interval]"
 """Covers a whole step of the graph, and at least four scrapes."""
-
-STEP_S: Final = "$__interval_ms / 1000"
 
 
 def current(metric: str, matchers: str = CLUSTER) -> str:
@@ -49,36 +47,25 @@ def while_up(expr: str, matchers: str) -> str:
     return f"({expr}) and on (cluster) up{{{matchers}}} == 1"
 
 
-def events(metric: str, matchers: str = CLUSTER, window: str = "$__interval", window_s: str = STEP_S) -> str:
-    """Count the increments of a counter in `window`, which lasts `window_s` seconds, as a whole number.
-
-    grafana/prometheus/alerts.yml explains the three alternatives, and why increase() alone is not enough. Here,
-    last_over_time() also bridges failed scrapes and finds the last sample of a process that stopped within the step.
-    A series that a running process has added within the step counts from zero.
-    """
-    counter, start_time = f"{metric}{{{matchers}}}", f"process_start_time_seconds{{{CLUSTER}}}"
-    started = f"last_over_time({start_time}{WINDOW})"
-    started_before = f"last_over_time({start_time}[5m] offset {window})"
-    count = _count_of_latest_process(counter, start_time, WINDOW)
-    count_before = _count_of_latest_process(counter, start_time, "[5m]", f" offset {window}")
-    return (
-        f"({count} - {count_before} >= 0 or {count}) and on (cluster, instance) {started} == {started_before}"
-        f" or {count} and on (cluster, instance) {started} > time() - {window_s} - 60"
-        f" unless resets({counter}[{window}]) > 0"
-        f" or round(increase({counter}[{window}]))"
-    )
+def rate(metric: str, matchers: str = CLUSTER) -> str:
+    """Estimate the increments of a counter per second."""
+    return f"rate({metric}{{{matchers}}}{WINDOW})"
 
 
-def _count_of_latest_process(counter: str, start_time: str, window: str, offset: str = "") -> str:
-    """Select a counter's last sample, unless its process responds without it: then it is from before a restart."""
-    last = f"last_over_time({counter}{window}{offset})"
-    return f"({last} and {counter}{offset} or {last} unless on (cluster, instance) {start_time}{offset})"
+def estimated_count(metric: str) -> str:
+    """Estimate the increments of a counter in each step. increase() would be empty for a step with only one scrape."""
+    return f"{rate(metric)} * $__interval_ms / 1000"
+
+
+def recorded_count(matchers: str, window: str = "$__interval") -> str:
+    """Add up the results, failed responses or switchovers that recording.yml has counted, also across restarts."""
+    return f"sum_over_time(cluster_kind_status:aulario_outcomes:new{{{CLUSTER}, {matchers}}}[{window}])"
 
 
 def quantile(percent: int, histogram: str, matchers: str, by: str = "cluster", window: str = WINDOW) -> str:
     """Estimate a percentile of a histogram. A window without observations has no value, rather than NaN."""
-    rate = f"rate({histogram}_bucket{{{matchers}}}{window})"
-    return f"histogram_quantile({percent / 100}, sum by ({by}, le) ({rate})) >= 0"
+    rates = f"rate({histogram}_bucket{{{matchers}}}{window})"
+    return f"histogram_quantile({percent / 100}, sum by ({by}, le) ({rates})) >= 0"
 
 
 def quantiles(histogram: str, matchers: str, by: str = "cluster", legend: str = "") -> tuple[Query, ...]:

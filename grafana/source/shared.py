@@ -7,10 +7,7 @@ from functools import partial
 from typing import Final
 
 from grafana.source.panels import BAD, BYTES, COUNT, FAIR, GOOD, MISSING, NEUTRAL, Kind, Limit, Panel, Query
-from grafana.source.promql import CLUSTER, FACULTIES, PROCESSES, SERVERS, events, firing, peak
-
-REQUESTERS: Final = f'{CLUSTER}, job=~"aulario-(faculty|web)"'
-"""The processes that send requests for rooms to the servers."""
+from grafana.source.promql import CLUSTER, FACULTIES, PROCESSES, estimated_count, firing, peak
 
 STATUS_COLORS: Final = {
     "ACCEPTED": GOOD,
@@ -43,13 +40,6 @@ FIRING_ALERTS: Final = Panel(
 )
 
 
-def results(select: Callable[[str, str], str], status: str | None = None) -> str:
-    """Apply `select(metric, matchers)` to the counters that together count each result with such a status once."""
-    counters = ("aulario_results_total", REQUESTERS), ("aulario_direct_results_total", SERVERS)
-    suffix = "" if status is None else f', status=~"{status}"'
-    return " or ".join(select(metric, matchers + suffix) for metric, matchers in counters)
-
-
 def process_usage(title: str, description: str, unit: str, usage: Callable[[str], str]) -> Panel:
     """Plot a resource by process. `usage` returns the query for the processes that its label matchers select.
 
@@ -72,8 +62,9 @@ IGNORED_MESSAGES: Final = Panel(
     "Ignored messages",
     "Messages that were refused or dropped, per step, by reason.",
     COUNT,
-    (Query(f"sum by (cluster, job, why) ({events('rsm_ignored_total')}) > 0", "{{job}}: {{why}}"),),
+    (Query(f"sum by (cluster, job, why) ({estimated_count('rsm_ignored_total')}) > 0", "{{job}}: {{why}}"),),
     kind=Kind.BARS,
     no_data="Appears when a process refuses or drops a message",
     ranked=True,
+    is_estimate=True,
 )

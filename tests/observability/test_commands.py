@@ -124,6 +124,7 @@ def assert_intervals_are_stated(config_file: Path, interval: str, timeout: str) 
         groups |= settings_by_name(config_file.with_name(name), "name")
     assert groups == {
         "aulario-recording": {"interval": interval},
+        "aulario-outages": {"interval": "2s"},
         "aulario-history": {"interval": "1m"},
         "aulario-alerts": {"interval": interval},
     }

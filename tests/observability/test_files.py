@@ -114,6 +114,20 @@ def test_an_empty_panel_says_what_would_fill_it(board: Path) -> None:
         assert text.startswith(("Appears ", "Needs ")), panel["title"]
 
 
+@pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
+def test_queries_are_short_enough_to_read(board: Path) -> None:
+    for panel in panels(board):
+        for target in panel["targets"]:
+            assert len(target["expr"]) <= 500, f"{panel['title']}: move a part of the query to recording.yml"
+
+
+@pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
+def test_estimated_counts_are_described_as_estimates(board: Path) -> None:
+    for panel in panels(board):
+        is_estimate = any("$__interval_ms" in target["expr"] for target in panel["targets"])
+        assert ("An estimate" in panel["description"]) == is_estimate, panel["title"]
+
+
 def test_rates_of_requests_are_shown_in_requests_per_second() -> None:
     rates = [panel for panel in panels(GRAFANA / "dashboards/allocation.json") if "per second" in panel["description"]]
     assert {panel["fieldConfig"]["defaults"]["unit"] for panel in rates} == {"reqps"}

@@ -19,6 +19,7 @@ FIRST_SCREEN = {
         "Primaries",
         "Up-to-date backups",
         "Latency, median",
+        "Longest outage, 24 h",
         "Last failover took",
         "Firing alerts",
         "Latency",

@@ -6,44 +6,9 @@ import json
 
 import pytest
 
-from ops.cluster.prometheus.rules import RULE_FILES
 from tests.observability.dashboard import DAY_S, color, find_panel
-from tests.observability.promtool import check_rule_tests
+from tests.observability.panel_samples import selector, series, shows
 from tests.observability.queries import BOARDS, interpolate
-
-
-def series(metric, instance, values, **labels):
-    labels = {"cluster": "c", "instance": instance, "job": f"aulario-{instance.partition('-')[0]}", **labels}
-    return {"series": metric + selector(labels), "values": values}
-
-
-def selector(labels):
-    return "{" + ", ".join(f'{name}="{value}"' for name, value in labels.items()) + "}"
-
-
-def shows(panel, at_s, *samples, ref=0, range_s=1_800, step_s=60):
-    """Return a promtool test that expects `samples` from the panel named "dashboard: title".
-
-    Each sample is a value, or a pair of a value and its labels other than `cluster`.
-    """
-    expr = interpolate(find_panel(*panel.split(": "))["targets"][ref]["expr"], range_s, step_s)
-    pairs = [sample if isinstance(sample, tuple) else (sample, {}) for sample in samples]
-    expected = [{"labels": selector({"cluster": "c", **labels}), "value": value} for value, labels in pairs]
-    return {"expr": f"({expr}) + 0", "eval_time": f"{at_s}s", "exp_samples": expected}
-
-
-@pytest.fixture
-def check(tmp_path):
-    def run(interval, inputs, expectations, *, rules=False):
-        document = {
-            "rule_files": RULE_FILES if rules else [],
-            "evaluation_interval": interval,
-            "group_eval_order": ["aulario-recording", "aulario-alerts"] if rules else [],
-            "tests": [{"interval": interval, "input_series": inputs, "promql_expr_test": expectations}],
-        }
-        check_rule_tests(tmp_path, json.dumps(document))
-
-    return run
 
 
 def failover(instance, epoch, at_s, detect_s, promote_s, samples):
@@ -72,7 +37,7 @@ def test_failover_panel_shows_separate_durations_of_close_failovers_for_fifteen_
                 for at_s in (3_600, 7 * DAY_S + 777, 15 * DAY_S)
             ),
             shows("cluster: Failovers", 7_200, ref=2),  # still exported, but not in the last 30 minutes
-            shows("cluster: Last failover took", 14 * DAY_S, (0.625, second)),
+            shows("cluster: Last failover took", 14 * DAY_S, (0.625, {"epoch": 11})),
             shows("cluster: Last failover was", 14 * DAY_S, 3_240_000),
             shows("cluster: Failovers, 24 h", DAY_S, 2),
             shows("cluster: Failovers, 24 h", DAY_S + 3_600, 0),
@@ -84,7 +49,7 @@ def test_failover_tile_shows_the_longest_wait_of_a_request_that_spanned_the_fail
     def wait(instance, epoch, samples):
         return series("aulario_failover_wait_seconds", instance, samples, epoch=epoch)
 
-    spanned, joined_late, idle = ({"epoch": epoch, "primary": "b"} for epoch in (3, 5, 7))
+    spanned, joined_late = ({"epoch": epoch, "primary": "b"} for epoch in (3, 5))
     inputs = [
         *failover("server-b", 3, 50, 0.25, 0.25, "_ {}x5"),
         wait("faculty-1", 3, "_ 0.75 stale"),
@@ -96,9 +61,9 @@ def test_failover_tile_shows_the_longest_wait_of_a_request_that_spanned_the_fail
     ]
     tile = "cluster: Last failover took"
     expectations = [
-        shows(tile, 120, (0.75, spanned)),
-        shows(tile, 180, (0.375, joined_late)),
-        shows(tile, 240, (0.25, idle)),
+        shows(tile, 120, (0.75, {"epoch": 3})),
+        shows(tile, 180, (0.375, {"epoch": 5})),
+        shows(tile, 240, (0.25, {"epoch": 7})),
         shows("cluster: Failovers", 240, (0.75, spanned), (0.125, joined_late), ref=1),
     ]
     check("1m", inputs, expectations)
@@ -157,42 +122,6 @@ def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):
     )
     expectations = [expectation for title in titles for expectation in (shows(title, 5, 1), shows(title, 30))]
     check("5s", inputs, [*expectations, shows("cluster: Failovers, 24 h", 30)])
-
-
-def test_every_event_is_counted_in_exactly_one_step(check):
-    """The first sample is already 1; scrapes fail around the second event; the process restarts before the third."""
-    inputs = [
-        series("process_start_time_seconds", "server-a", "_ 1 1 1 stale _ 1 1 1 stale 19 19 19"),
-        series("rsm_failovers_total", "server-a", "_ 1 1 1 stale _ 2 2 2 stale 1 1 1", kind="switchover"),
-        series("rsm_failovers_total", "server-a", "_ 0 1 2 stale _ 3 3 3 stale 0 0 0", kind="failover"),
-    ]
-    counts = (1, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0)
-    check(
-        "2s",
-        inputs,
-        [
-            shows("cluster: Planned switchovers", 2 * index + 1, count, step_s=2)
-            for index, count in enumerate(counts, 1)
-        ],
-    )
-
-
-@pytest.mark.parametrize("first_count", [3, 700])
-def test_series_that_a_restarted_server_adds_again_counts_from_zero(check, first_count):
-    inputs = [
-        series("process_start_time_seconds", "server-a", "_ 1 1 stale 7 7 7 7"),
-        series("aulario_write_seconds_count", "server-a", f"_ 500 500 stale _ _ {first_count}+1x1", operation="book"),
-    ]
-    panel, book = "cluster: Writes at the primary", {"operation": "book"}
-    check(
-        "2s",
-        inputs,
-        [
-            shows(panel, 9, step_s=2),
-            shows(panel, 13, (first_count, book), step_s=2),
-            shows(panel, 15, (1, book), step_s=2),
-        ],
-    )
 
 
 def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
@@ -373,43 +302,6 @@ def test_annotation_marks_a_critical_alert_while_its_rule_fires(check):
     check("10s", [series("up", "server-a", "1x9"), series("up", "server-b", "0x9")], expectations, rules=True)
 
 
-def test_failed_requests_count_refusals_and_timeouts_but_not_denials(check):
-    inputs = [series("process_start_time_seconds", "faculty-1", "-100x10")]
-    for status, per_minute in (("ACCEPTED", 50), ("DENIED", 7), ("UNAVAILABLE", 12), ("UNKNOWN", 3)):
-        inputs.append(series("aulario_results_total", "faculty-1", f"0+{per_minute}x10", status=status))
-    failed = (12, {"status": "UNAVAILABLE"}), (3, {"status": "UNKNOWN"})
-    check("1m", inputs, [shows("cluster: Failed requests", 300, *failed)])
-
-
-def test_result_panels_add_the_results_of_commands_and_count_none_twice(check):
-    inputs = [series("process_start_time_seconds", instance, "-100x10") for instance in ("faculty-1", "server-a")]
-    inputs += [
-        series("up", "server-a", "1x10"),
-        series("aulario_results_total", "faculty-1", "0+60x10", status="ACCEPTED", faculty=1),
-        series("aulario_results_total", "server-a", "0+240x10", status="ACCEPTED", faculty=1),
-        series("aulario_direct_results_total", "server-a", "0+120x10", status="ACCEPTED", faculty=1),
-        series("aulario_direct_results_total", "server-a", "0+60x10", status="UNAVAILABLE", faculty=1),
-    ]
-    accepted, unavailable = (180, {"status": "ACCEPTED"}), (60, {"status": "UNAVAILABLE"})
-    expectations = [
-        shows("allocation: Results by status", 300, accepted, unavailable),
-        shows("allocation: Throughput by faculty", 300, (4, {"faculty": 1}), step_s=118),
-        shows("allocation: Granted", 300, (0.75, {})),
-        shows("cluster: Failed requests", 300, unavailable),
-    ]
-    check("1m", inputs, expectations)
-
-
-def test_refused_peers_panel_omits_counters_that_did_not_increase(check):
-    inputs = [
-        series("process_start_time_seconds", "server-a", "-100x10"),
-        series("rsm_auth_refused_total", "server-a", "0x10", socket="batches", reason="revoked"),
-        series("rsm_auth_refused_total", "server-a", "0+2x10", socket="batches", reason="unknown"),
-    ]
-    refused = {"instance": "server-a", "socket": "batches", "reason": "unknown"}
-    check("1m", inputs, [shows("cluster: Refused peers", 300, (2, refused))])
-
-
 def test_memory_graph_combines_all_faculties_into_one_series(check):
     usage = {"server-a": 50, "faculty-1": 60, "faculty-2": 60, "faculty-3": 70}
     inputs = [series("process_resident_memory_bytes", instance, f"{used}x5") for instance, used in usage.items()]
@@ -426,3 +318,9 @@ def test_throughput_panel_keeps_the_faculty_name_when_a_scrape_fails(check):
     check(
         "5s", inputs, [shows("allocation: Throughput by faculty", 100, (2, {"faculty": 1, "name": "Arts"}), step_s=58)]
     )
+
+
+def test_throughput_panel_shows_a_faculty_that_only_commands_use(check):
+    counters = ("aulario_results_total", "aulario_direct_results_total")
+    inputs = [series(counter, "server-a", "0+10x20", faculty=2) for counter in counters]
+    check("5s", inputs, [shows("allocation: Throughput by faculty", 100, (2, {"faculty": 2}), step_s=58)])

@@ -16,7 +16,7 @@ from tests.api.browser import Browser
 from tests.api.client import running_api
 from tests.configured_rooms import configured_rooms
 from tests.observability.dashboard import RANGES_S, find_panel, query, stat
-from tests.observability.queries import interpolate, the_value
+from tests.observability.queries import ask, interpolate, the_value
 from tests.observability.test_live import await_scrapes_and_rules
 from tests.process.running_cluster import metrics, wait_for
 
@@ -46,7 +46,9 @@ def test_panels_agree_with_the_clients(tmp_path):
         assert count_headline_writes(url) - writes_before == 2 * BOOKINGS + 6
 
         bars = query(url, "cluster", "Writes at the primary", RANGES_S[0], steps_later=1)
-        counts = {labels["operation"]: sum(values) for labels, values in bars}
+        totals = ask(url, "sum by (operation) (aulario_write_seconds_count)")
+        counts = {labels["operation"]: total for labels, total in totals}
+        assert {labels["operation"] for labels, estimates in bars if any(estimates)} == counts.keys()
         once = dict.fromkeys(("open", "dates", "rules", "correct", "reinstate", "request", "answer", "close"), 1)
         # The directory changes are three tokens, two tables of columns, and the starts of two imports and an undo.
         assert counts == {"import": 3, "book": BOOKINGS + 1, "release": BOOKINGS + 1, "directory": 8, **once}
