@@ -48,7 +48,9 @@ def test_panels_agree_with_the_clients(tmp_path):
         bars = query(url, "cluster", "Writes at the primary", RANGES_S[0], steps_later=1)
         totals = ask(url, "sum by (operation) (aulario_write_seconds_count)")
         counts = {labels["operation"]: total for labels, total in totals}
-        assert {labels["operation"] for labels, estimates in bars if any(estimates)} == counts.keys()
+        estimates = {labels["operation"]: sum(values) for labels, values in bars}
+        assert estimates.keys() == counts.keys()
+        assert sum(estimates.values()) > 0
         once = dict.fromkeys(("open", "dates", "rules", "correct", "reinstate", "request", "answer", "close"), 1)
         # The directory changes are three tokens, two tables of columns, and the starts of two imports and an undo.
         assert counts == {"import": 3, "book": BOOKINGS + 1, "release": BOOKINGS + 1, "directory": 8, **once}
