@@ -44,6 +44,7 @@ class Booker:
             if booking_id in self._cluster.confirmed_ids:
                 return
             self.error_count += 1
+            click.echo(f"{booking_id} failed: {outcome!r:.200}", err=True)
             time.sleep(PAUSE_S)
         raise click.ClickException(f"{booking_id} was never confirmed: {outcome}")
 

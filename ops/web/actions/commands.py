@@ -40,7 +40,8 @@ from projections.rooms.history.store import CONFIRMED, HELD
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.room_status import CLOSED, FREE, SHARED, TAKEN
 
-AT_ONCE: Final = 32
+AT_ONCE: Final = 256
+"""How many commands may await their replies. A further one is not sent, and its caller must repeat it."""
 PATIENCE_S: Final = 1.0
 """How long a page waits for the cluster's reply before it reports the result as pending and retries."""
 SETTLE_PATIENCE_S: Final = 5.0

@@ -19,3 +19,16 @@ def test_commands_that_fail_free_their_slots(tmp_path):
                 await sender._send_unless_in_flight(key, lambda: start_thread(fail), lambda: None)
 
     asyncio.run(scenario())
+
+
+def test_every_command_of_a_rush_is_sent(tmp_path):
+    async def scenario():
+        config = single_host_config(tmp_path, cluster_id="campus", faculties=1)
+        sender = CommandSender(config, LogFollower(config), wait_s=30)
+        reply = asyncio.get_running_loop().create_future()
+        commands = [sender._send_unless_in_flight(key, lambda: reply, lambda: None) for key in range(200)]
+        results = asyncio.gather(*commands)
+        asyncio.get_running_loop().call_soon(reply.set_result, "accepted")  # after all of them have started
+        assert await results == ["accepted"] * 200
+
+    asyncio.run(scenario())
