@@ -14,6 +14,9 @@ from es.atomic_files import create_directory, write_file
 from nodes.config.cluster import ClusterConfig
 from nodes.config.web_interfaces import web_interface
 
+STOP_TIMEOUT_S: Final = 90
+"""systemd's default. The units add the time for a handover, which precedes the exit of a primary."""
+
 SERVICE: Final = """\
 [Unit]
 Description=Aulario {what}
@@ -32,6 +35,7 @@ RestartForceExitStatus=SIGHUP
 RestartSec=5
 OOMPolicy=continue
 TimeoutStartSec=infinity
+TimeoutStopSec={stop_timeout_s:.0f}
 {watchdog}# Enough for a server, or for 39 faculties in one process: n faculties need 832 * n + 257 open files.
 LimitNOFILE=32768
 
@@ -140,6 +144,7 @@ def build_units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]
             type=type_,
             user=user,
             command=exec_start_line(*arguments) + log_option,
+            stop_timeout_s=STOP_TIMEOUT_S + config.timing.handover_wait_s,
             watchdog=watchdog,
             sandbox=sandbox,
         )

@@ -115,6 +115,11 @@ class TimingConfig:
         """How long a reader waits for the primary's position. It covers a failover."""
         return self.grace_ms / 1_000 + 2
 
+    @property
+    def handover_wait_s(self) -> float:
+        """How long to wait for one handover: the primary seeks a successor, then awaits its takeover (R11)."""
+        return (self.lease_ms + self.grace_ms) / 1_000 + 2
+
     def _check_interval_order(self, order: IntervalConstraint) -> None:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)

@@ -19,13 +19,9 @@ from ops.commands.terminal.options import config_option, directory_option
 from ops.config.cluster_options import ClusterOptions
 from ops.errors import REFUSED, UNREACHABLE, OperationError
 
-WITHIN_S: Final = 5.0
 POLL_S: Final = 0.05
-AGAIN_S: Final = 2.5
-"""The interval at which the handover request is repeated.
-
-The primary ignores it if no other server may take over yet, for example because the witness has only just started.
-"""
+ATTEMPTS: Final = 2
+"""The primary cancels a handover if no other server can take over yet, for example because a backup is slow."""
 
 
 @click.command()
@@ -68,18 +64,25 @@ def _hand_over(config: ClusterConfig) -> None:
         )
     if not _has_signal_handler(pid, signal.SIGUSR1):
         raise OperationError(f"server {name} runs an older version that cannot hand over: restart it", REFUSED)
-    ask_s = time.monotonic()
-    deadline_s = ask_s + WITHIN_S
-    while (now_s := time.monotonic()) < deadline_s:
-        if now_s >= ask_s:
-            os.kill(pid, signal.SIGUSR1)
-            ask_s += AGAIN_S
-        successor = _find_primary(fetch_cluster_status(config))
-        if successor is not None and successor["name"] != name:
+    # Each attempt gets its full time, because another signal would make the old primary reclaim its role.
+    wait_s = config.timing.handover_wait_s
+    for _ in range(ATTEMPTS):
+        os.kill(pid, signal.SIGUSR1)
+        successor = _wait_for_successor(config, name, wait_s)
+        if successor is not None:
             click.echo(f"server {successor['name']} is now the primary, in epoch {successor['epoch']}")
             return
+    raise OperationError(f"no other server took over within {ATTEMPTS * wait_s:g} s: see aulario status", UNREACHABLE)
+
+
+def _wait_for_successor(config: ClusterConfig, old_primary: str, wait_s: float) -> dict[str, Any] | None:
+    deadline_s = time.monotonic() + wait_s
+    while time.monotonic() < deadline_s:
+        primary = _find_primary(fetch_cluster_status(config))
+        if primary is not None and primary["name"] != old_primary:
+            return primary
         time.sleep(POLL_S)
-    raise OperationError(f"no other server took over within {WITHIN_S:g} s: see aulario status", UNREACHABLE)
+    return None
 
 
 def _find_primary(cluster_status: dict[str, Any]) -> dict[str, Any] | None:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.config.cluster import single_host_config
+from nodes.config.cluster import TimingConfig, single_host_config
 from ops.cluster.systemd_units import build_units
 
 NAMES = ["l'aula", 'the "new" one', "100% $HOME", "back\\slash", "tab\there", "two\nlines", "año;", "caf\udce9"]
@@ -70,6 +70,12 @@ def server_units(directory, **settings):
     server.data.mkdir(parents=True)
     directory.mkdir(exist_ok=True)
     return dict(build_units(replace(config, servers=(server, config.servers[1])), directory))
+
+
+def test_the_stop_timeout_includes_a_handover(tmp_path):
+    config = replace(single_host_config(tmp_path, cluster_id="c"), timing=TimingConfig(grace_ms=120_000))
+    config.servers[0].data.mkdir(parents=True)
+    assert "TimeoutStopSec=212\n" in dict(build_units(config, tmp_path))["aulario-server-a.service"]
 
 
 def test_units_can_write_to_directories_outside_the_cluster(tmp_path):
