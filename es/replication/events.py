@@ -47,8 +47,8 @@ class ClockAnomaly(NamedTuple):
 class ReadConfirmed(NamedTuple):
     """An empty event, written so that a server can confirm that it is still the primary before it answers a read.
 
-    If the event commits, no other server had taken over when the read arrived. It is needed only if an external service
-    stores the log (`es.external_log`), and only if the batch has no other event.
+    If the event commits, no other server had taken over when the read arrived. It is needed only in a batch that has no
+    other event: for a read if an external service stores the log (`es.external_log`), or for a probe (R21).
     """
 
 

@@ -1,7 +1,7 @@
 """The primary role: batching, commits, replies, heartbeats, the in-sync set and handover.
 
-It implements rules R1, R6b, R7, R11 and R13. progress.py tracks the backups, in_sync_set.py decides on changes of the
-in-sync set, beacons.py paces the beacons, and reads wait in read_queue.py.
+It implements rules R1, R6b, R7, R11, R13 and R21's probe. progress.py tracks the backups, in_sync_set.py decides on
+changes of the in-sync set, beacons.py paces the beacons, and reads wait in read_queue.py.
 
 A `PrimaryRole` instance covers one uninterrupted period as primary. The instance and its waiting requests survive the
 epochs that this node starts in order to shrink or grow the in-sync set (R6b). If another node becomes primary, the
@@ -32,7 +32,7 @@ from es.replication.clock_reading import ClockReading
 from es.replication.commit_point import commit_point
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, PublishFrame, Refusal, SendAnswers
-from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent
+from es.replication.events import ClockAnomaly, EpochStarted, InSyncChanged, KernelEvent, ReadConfirmed
 from es.replication.in_sync_set import InSyncChanges
 from es.replication.log_clock import LogClock
 from es.replication.messages import (
@@ -284,7 +284,7 @@ class PrimaryRole:
         node = self.node
         acked = self.tracker.acked_seqs()
         commit_seq = commit_point(node.me, node.chain.durable.seq, self.required_members, acked)
-        if commit_seq > node.commit_seq and node.register_is_durable:
+        if commit_seq > node.commit_seq and node.register_is_durable and not self._should_defer_commit(now.boot_us):
             # Measure a slow commit now, while its batch is still in flight (R13).
             self._schedule_deadline_extension(self._stall_duration_us(now.boot_us), now)
             node.commit_to(commit_seq)
@@ -301,6 +301,15 @@ class PrimaryRole:
             self.opened = True
         self.flush(now)
         self._seek_successor(now)
+
+    def _should_defer_commit(self, now_us: int) -> bool:
+        """Return whether this primary is cut off, and no client's write is waiting for the commit (R21).
+
+        A backup that misses only beacons blocks reads, but acknowledges a probe. If the probe committed, no backup
+        would take over, and every tick would log another probe.
+        """
+        waiting_write_count = self._unanswered_count - len(self.reads) - len(self.position_reads)
+        return waiting_write_count == 0 and self.is_cut_off(now_us)
 
     # -- reads (R7)
 
@@ -595,13 +604,14 @@ class PrimaryRole:
         return is_idle and not self.leaves and not self.lacks_copies and not self._stall_duration_us(now_us)
 
     def tick(self, now: ClockReading) -> None:
-        """Run timed work: expiries, beacons and changes of the in-sync set."""
+        """Run timed work: expiries, the probe, beacons and changes of the in-sync set."""
         self._detect_pause(now)
         self._update_shortage(now)
         self._step_clock_if_behind(now)
         if self._is_expiry_due(now):
             self._start_batch(now)
         self.flush(now)
+        self._probe_if_cut_off(now)  # after the flush, which discards a batch that was opened only for reads
         if now.boot_us >= self._beacons.due_us:
             self._beacons.schedule_next(now)
             self._emit_beacon(now)
@@ -610,6 +620,21 @@ class PrimaryRole:
         if not self.flights and self.open_batch is None:
             self.node.advance_log_time(self._log_time_us(now))
             self.node.save_commit_if_idle(now.boot_us)
+
+    def _probe_if_cut_off(self, now: ClockReading) -> None:
+        """Log a batch without a request (a probe), so that the backups can detect a stuck primary (R21).
+
+        They need a waiting batch as evidence, and clients that read before they write would never cause one.
+        """
+        has_waiting_batch = self.open_batch is not None or bool(self.flights)
+        if has_waiting_batch or self.leaves or not self.is_cut_off(now.boot_us):
+            return
+        # A small extension is harmless, and backups of every release can apply it.
+        self._pending_extension_us += self.node.timing.beacon_us
+        batch = self._start_batch(now)
+        if not batch.entries:  # an application's `extend` has failed
+            self._record_kernel_event(batch, ReadConfirmed())
+        self.flush(now)
 
     def _detect_pause(self, now: ClockReading) -> None:
         """Detect that this process was paused, for example by SIGSTOP, and adjust its timers.

@@ -23,7 +23,6 @@ OUTCOMES: Final = (
     NO_TAKEOVERS_LEFT := "core blocked: too many takeovers",
     NEVER_ANSWERED := "core blocked: the witness never reached the restarted primary",
     LEASE := "core blocked: the primary may hold a lease",
-    ONLY_READS := "core blocked: only reads are waiting",
 )
 
 MARGIN_US: Final = 4_000_000
@@ -76,9 +75,7 @@ def _find_limit(cluster: FaultyCluster, core: Collection[str]) -> str | None:
         return None
     if replica.node.witness_said_us is None and len(cluster.nodes) == 2:
         return NEVER_ANSWERED
-    # The other limits concern only backups that still receive beacons.
+    # The last limit concerns only backups that still receive beacons.
     if replica.leading is None or any((primary, name) in cluster.cuts for name in candidates):
         return None
-    if primary in cluster.lease_servers:
-        return LEASE
-    return None if replica.leading.flights else ONLY_READS
+    return LEASE if primary in cluster.lease_servers else None

@@ -35,7 +35,10 @@ DIRECTED: dict[str, str] = {
 > run 1000
 > cut a w
 > cut a b
-> run 700
+> run 10
+# The takeover is early, because a later read would also wait for a's probe (R21).
+> gone a b w
+> run 100
 > credit x 5 at b
 > run 20
 > total at a
@@ -250,7 +253,10 @@ DIRECTED: dict[str, str] = {
 > hold BeaconAck b -> a
 > run 100
 > cut a b
-> run 600
+> run 10
+# The takeover is early, because a later read would also wait for a's probe (R21).
+> gone a b w
+> run 100
 > credit x 5 at b
 > run 20
 > total at a
@@ -269,10 +275,12 @@ DIRECTED: dict[str, str] = {
 > run 250
 > cut a b
 > cut a w
+# After a pause, a does not know that it is cut off, so it accepts a read of its position.
+> pause a 850
 > run 900
 > credit x 5 at b
 > run 20
-> total at a
+> probe a
 > run 20
 """,
     "clock read once a turn": """

@@ -15,6 +15,9 @@ class LeasePrimary(PrimaryRole):
     def _confirmed_stamp(self, now_us: int) -> int:
         return NUMBER_END if self.may_read(now_us) else 0
 
+    def _probe_if_cut_off(self, now: ClockReading) -> None:
+        """Log no probe, which would delay the reads that the lease must protect."""
+
 
 class LeaseReplica(Replica):
     _primary_factory = LeasePrimary

@@ -157,6 +157,8 @@ REPLACEMENT_SCHEDULES: dict[str, str] = {
 > run 1000
 > cut a b
 > cut a w
+# While paused, a logs no probe (R21), so both servers would begin the epoch at the same seq.
+> pause a 700
 > run 400
 > hold Registered w -> b
 > run 300

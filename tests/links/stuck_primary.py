@@ -39,10 +39,9 @@ class Situation(NamedTuple):
     killed: tuple[str, ...]
 
 
-SITUATIONS = (
-    Situation("cut off from both backups", 2, blocked="servers", killed=()),
-    Situation("without the witness and a backup", 1, blocked="witness", killed=("c",)),
-)
+WITHOUT_BACKUPS = Situation("cut off from both backups", 2, blocked="servers", killed=())
+WITHOUT_WITNESS = Situation("without the witness and a backup", 1, blocked="witness", killed=("c",))
+SITUATIONS = (WITHOUT_BACKUPS, WITHOUT_WITNESS)
 
 
 class MixedMachines(Machines):
@@ -63,7 +62,7 @@ class MixedMachines(Machines):
 def run_trial(root, situation, seed, checkouts):
     """Return the problems found, and the seconds from the fault to a result of a later epoch, or None."""
     with network.hosts(_connect), closing(MixedMachines(root, checkouts)) as machines:
-        config = _install(machines, situation.min_copies)
+        config = install_three_servers(machines, situation.min_copies)
         first_seq = head_seq(config)
         with machines.on("a"), closing(SustainedLoad(config, programs=4, clients=0, seed=seed, rest_ms=20)) as load:
             load.start()
@@ -73,7 +72,7 @@ def run_trial(root, situation, seed, checkouts):
             assert (witness_status["primary"], witness_status["in_sync"]) == ("a", list(SERVERS)), witness_status
             journal.await_epoch_after(witness_status["epoch"])
             began_us = read_clock().boot_us
-            with _blocked(machines, config, situation):
+            with primary_blocked(machines, config, situation):
                 poll_until(lambda: journal.new_result is not None, MIXED_WAIT_S if checkouts else WITHIN_S, [load])
                 result, result_count = journal.new_result, len(journal.spans)
                 is_serving = result and poll_until(lambda: len(journal.spans) >= result_count + 100, WITHIN_S, [load])
@@ -90,7 +89,7 @@ def run_trial(root, situation, seed, checkouts):
     return problems, result and round((result.boot_us - began_us) / 1e6, 1)
 
 
-def _install(machines, min_copies):
+def install_three_servers(machines, min_copies, web_machines=()):
     """Start the cluster. Return the configuration of a, with each server's data directory on its own machine."""
     [(_, init)] = commands_in("install.md", "Three servers")
     machines.run("a", f"{init} --faculties 1 --min-copies {min_copies}")
@@ -98,13 +97,13 @@ def _install(machines, min_copies):
         machines.run("a", f"scp {name}.bundle {ADDRESSES[name]}:own.bundle")
         machines.run(name, "aulario join own.bundle")
     for name in (*SERVERS, "witness"):  # the witness last, so that no backup has waited for the primary
-        machines.run(name, "aulario up --no-web")
+        machines.run(name, "aulario up" if name in web_machines else "aulario up --no-web")
     machines.wait_until_ready()
     return replace(machines.config(), servers=tuple(machines.config(name).server(name) for name in SERVERS))
 
 
 @contextmanager
-def _blocked(machines, config, situation):
+def primary_blocked(machines, config, situation):
     """Drop the primary's traffic on the witness's port or the replication ports. Clients still reach every server."""
     endpoints = {"witness": [config.witness.endpoint], "servers": []}
     for server in config.servers:

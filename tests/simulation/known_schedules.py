@@ -27,7 +27,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "stale pending reply": SeededSchedule(LEDGER, 11),
     "copies assumed": SeededSchedule(LEDGER, 0),
     "early duplicate answer": SeededSchedule(LEDGER, 0),
-    "read without a lease": SeededSchedule(LEDGER, 0),
+    "read without a lease": SeededSchedule(LEDGER, 1),
     "late acknowledgement of a replaced disk": "late acknowledgement of a replaced disk",
     "hint believed": "hint believed",
     "unconfirmed beacon believed": "unconfirmed beacon believed",
@@ -46,7 +46,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "partial batch applied": SeededSchedule(ROOMS, 0),
     "no grace after the own start": "no grace after the own start",
     "grant after the primary spoke": "grant after the primary spoke",
-    "silence by the primary's clock": SeededSchedule(LEDGER, 175),
+    "silence by the primary's clock": SeededSchedule(LEDGER, 20),
     "witness grants without silence": "witness grants without silence",
     "no start barrier of the witness": "no start barrier of the witness",
     "lease from the arrival": "lease from the arrival",
@@ -95,11 +95,11 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "epoch of a beat ignored": SeededSchedule(FACULTIES, 0),
     "doubt forgotten": SeededSchedule(FACULTIES, 3),
     "programs saved last": SeededSchedule(FACULTIES, 523),
-    "expiry pushed to the oldest": SeededSchedule(FACULTIES, 56),
+    "expiry pushed to the oldest": SeededSchedule(FACULTIES, 60),
     "refusal of one attempt believed": SeededSchedule(FACULTIES, 5),
     "shrink below min_copies": "shrink below min_copies",
     "replaced disk counted": "replaced disk counted",
-    "stuck primary kept": SeededSchedule(LEDGER, 2),
+    "stuck primary kept": SeededSchedule(LEDGER, 114),
     "blocked commit ignored": SeededSchedule(LEDGER, 16),
 }
 """A seed that detects each mutant, or a directed schedule if no low seed does."""
@@ -167,5 +167,5 @@ REGRESSIONS: tuple[Regression, ...] = (
     ),
 )
 
-COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 9, 10, 182))
+COVERING = tuple(SeededSchedule(LEDGER, seed) for seed in (5, 9, 10, 13, 182))
 """Together these schedules cover every role transition and every kind of fault."""

@@ -73,7 +73,6 @@ def generate_cases():
 def run_case(case, seed=0):
     """Return the outcome of a case. Raise InvariantViolation if the cluster fails to serve, flaps or loses a write."""
     load = LedgerLoad(seed)
-    load.reads = 0  # a blocked read would keep its client from writing
     del load.clients[1:]
     profile = replace(CALM, min_copies=case.min_copies)
     cluster = ReplaceableWitnessCluster(seed, lambda: [Ledger()], load, Timing(), profile, case.servers)

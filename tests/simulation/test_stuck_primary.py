@@ -7,14 +7,21 @@ import re
 import pytest
 
 from es.replication import batch_chain, data_node
+from es.replication.effects import WITNESS
+from es.replication.timing import Timing
 from es.testing.checker import InvariantViolation
-from es.testing.core_progress import LEASE, NEVER_ANSWERED, ONLY_READS, REMOVED, SERVED, await_core_progress
+from es.testing.core_progress import LEASE, NEVER_ANSWERED, REMOVED, SERVED, await_core_progress
 from es.testing.directed_schedules import DIRECTED
+from es.testing.fault_injector import FOREVER_US
+from es.testing.fault_profile import CALM
+from es.testing.faulty_cluster import FaultyCluster
 from es.testing.mutants import apply_mutant
 from es.testing.scripted_scenario import LEDGER, ScriptedCluster, _run_command, play
 from ops.lab.sim.mutants import MUTANTS
+from ops.lab.sim.suite import CHAT, LOADS, ROOMS
 from tests.simulation.lasting_cuts import Case, run_case, run_cases
 from tests.simulation.test_copies import PAIR_REQUIRING_TWO, THREE, THREE_REQUIRING_TWO, run
+from tests.simulation.test_faulty_cluster import RecordingLoad
 from tests.simulation.three_servers import Schedule
 
 pytestmark = pytest.mark.slow
@@ -44,7 +51,76 @@ def test_r21_the_first_takeover_restores_service(setup, fault, within_ms):
     assert set(primaries(trace)) == {"b"}
 
 
-@pytest.mark.parametrize("fault", ["cut a b; cut a c", "cut b -> a; cut c -> a"])
+@pytest.mark.parametrize("traffic", ["run 500", "probe a; run 500"], ids=["no requests", "only reads"])
+@pytest.mark.parametrize(
+    ("setup", "fault"),
+    [
+        pytest.param(THREE, "cut a w; run 3000; crash c", id="without the witness and a backup"),
+        pytest.param(THREE_REQUIRING_TWO, "cut a w; cut c -> a; hold Prevote c -> w", id="two copies required"),
+        pytest.param(THREE, "cut a w; cut c w; hold Beacon a -> c", id="a backup misses only beacons"),
+        pytest.param("run 1000; credit x 5 at a; run 60", "cut w -> a; run 600; cut b -> a", id="receives nothing"),
+    ],
+)
+def test_r21_a_takeover_needs_no_write(setup, fault, traffic):
+    trace = run(setup, "; ".join([fault, *[traffic] * 18, "total at b; run 100"]))
+    assert "b says the total is 5" in trace
+    assert set(primaries(trace)) == {"b"}
+
+
+@pytest.mark.parametrize("application", [ROOMS, CHAT])
+def test_r21_an_idle_primary_of_any_application_is_replaced(application):
+    create_machines, _ = LOADS[application]
+    cluster = FaultyCluster(1, create_machines, RecordingLoad(), Timing(), CALM, tuple("abc"))
+    cluster.run_for(3_000_000)
+    cluster.cut([("a", WITNESS), (WITNESS, "a")], FOREVER_US)
+    cluster.crash("c")
+    cluster.run_for(3_000_000)
+    assert "b" in cluster.serving_primaries()
+
+
+@pytest.mark.parametrize(
+    ("fault", "event_count"),
+    [
+        pytest.param("run 1", 0, id="healthy"),
+        pytest.param("crash w", 0, id="only the witness is down"),
+        pytest.param("pause w 3000; pause b 3000; pause a 2990", 0, id="the whole machine pauses"),
+        pytest.param("crash w; pause a 3000", 0, id="the primary pauses"),
+        pytest.param("; ".join(["pause a 250; run 260; pause b 250; run 330"] * 10), 0, id="a busy machine"),
+        pytest.param("crash w; crash b", 1, id="no takeover is possible"),
+        pytest.param("crash w; hold Beacon a -> b", 1, id="only beacons are lost"),
+    ],
+)
+def test_r21_an_idle_primary_logs_one_probe_and_only_if_cut_off(fault, event_count):
+    cluster = ScriptedCluster(LEDGER)
+    run_commands(cluster, "run 3000")
+    log = cluster.nodes["a"].log
+    seq_before = log.head().seq
+    run_commands(cluster, f"{fault}; run 20000")
+    assert log.head().seq - seq_before == event_count
+
+
+@pytest.mark.parametrize("fault", ["crash b", "hold Beacon a -> b"])
+def test_r21_reads_during_a_lasting_cut_do_not_keep_the_log_growing(fault):
+    cluster = ScriptedCluster(LEDGER)
+    reads = "; ".join(["probe a; run 500"] * 10)
+    run_commands(cluster, f"run 1000; crash w; {fault}; {reads}")
+    head = cluster.nodes["a"].log.head()
+    run_commands(cluster, reads)
+    assert cluster.nodes["a"].log.head() == head
+
+
+def test_r21_flapping_links_cause_no_takeover_with_two_required_copies():
+    flap = "cut a b; cut a c; run 1500; credit y 1 at a; run 1500; mend; run 100"
+    trace = run(THREE_REQUIRING_TWO, "; ".join([flap] * 5))
+    assert trace.count("NOT_ACTIVE") == 5
+    assert set(primaries(trace)) <= {"a"}
+
+
+def test_by_default_a_primary_cut_off_from_both_backups_confirms_with_one_copy():
+    assert "a says the total is 6 (1 copy)" in run(THREE, "cut a b; cut a c; run 10000; credit y 1 at a; run 100")
+
+
+@pytest.mark.parametrize("fault", ["cut a b; cut a c", "cut b -> a; cut c -> a", "cut a w; cut c -> a"])
 def test_r21_holds_survive_the_wait(fault):
     trace = run(
         "application rooms; min_copies 2; servers a b c; run 1000; reserve t1 1 0 at a; run 20",
@@ -117,7 +193,6 @@ def test_random_schedules_of_three_servers_detect_the_mutant(name, seed):
         ("cut a b; run 1000", REMOVED),
         ("cut a b; cut w -> a; crash a; restart a", NEVER_ANSWERED),
         ("downgrade a; run 1000; cut a w; cut b -> a; credit x 1 at a", LEASE),
-        ("cut a w; cut b -> a; total at a", ONLY_READS),
     ],
 )
 def test_the_progress_check_names_the_limit_that_blocks_a_core(commands, outcome):

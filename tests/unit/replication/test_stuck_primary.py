@@ -1,4 +1,4 @@
-"""When the witness finds a live primary stuck, and when a backup suspects one whose beacons arrive (R21)."""
+"""When the witness finds a live primary stuck, when a backup suspects it, and when it logs a probe (R21)."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from es.replication.messages import (
 )
 from es.replication.stuck_primary import TAKEOVERS_MAX
 from es.replication.witness import SendReply, Witness
+from es.testing.example_ledger import Credit, Ledger, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, register
 
 C = Member("c", "c1")
@@ -147,3 +148,69 @@ def test_r21_a_backup_suspects_a_primary_that_does_not_commit(beacons, count):
 
 def test_r21_a_backup_does_not_suspect_a_primary_that_may_hold_a_lease():
     assert prevotes_after([WAITING] * 20, author="a-life") == []
+
+
+def primary_of_a_pair():
+    primary = Driver()
+    primary.become_primary()
+    primary.join()
+    return primary
+
+
+def logged_types(primary):
+    return [entry.type for batch in primary.published() for entry in batch.entries]
+
+
+def test_r21_a_probe_commits_once_the_backup_acknowledges_beacons_again():
+    primary = primary_of_a_pair()
+    primary.run_for(1_000)
+    primary.ack()
+    assert primary.replica.node.commit_seq == primary.head_seq - 1
+    primary.ack_beacon()
+    assert primary.replica.node.commit_seq == primary.head_seq
+
+
+def test_r21_a_waiting_probe_does_not_block_a_write():
+    primary = primary_of_a_pair()
+    primary.run_for(1_000)
+    assert logged_types(primary) == ["OutageExtended"]
+    primary.submit("writer", Credit("x", 5))
+    primary.fsync()
+    primary.ack()
+    assert [answer.waiter for answer in primary.answers()] == ["writer"]
+
+
+def test_r21_a_waiting_write_makes_a_probe_unnecessary():
+    primary = primary_of_a_pair()
+    primary.submit("writer", Credit("x", 5))
+    primary.run_for(1_000)
+    assert logged_types(primary) == ["Credited"]
+
+
+def test_r21_a_read_before_every_tick_does_not_prevent_the_probe():
+    primary = primary_of_a_pair()
+    for _ in range(12):
+        primary.replica.submit("reader", Ledger.name, ReadTotal(), primary.now)
+        primary.run_for(50)
+    assert logged_types(primary) == ["OutageExtended"]
+
+
+def test_r21_no_probe_is_logged_during_a_handover():
+    primary = primary_of_a_pair()
+    primary.run_for(400)
+    primary.collect(primary.replica.leave(primary.now))
+    primary.run_for(250)
+    assert primary.replica.is_cut_off(primary.now)
+    assert logged_types(primary) == []
+    primary.run_for(150)  # the handover is cancelled
+    assert logged_types(primary) == ["OutageExtended"]
+
+
+def test_r21_a_probe_is_logged_even_if_the_application_cannot_extend_deadlines(monkeypatch):
+    def fail(_self, _by_us):
+        raise TypeError
+
+    primary = primary_of_a_pair()
+    monkeypatch.setattr(Ledger, "extend", fail)
+    primary.run_for(1_000)
+    assert logged_types(primary) == ["ReadConfirmed"]
