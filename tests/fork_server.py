@@ -96,7 +96,12 @@ def serve(listener: socket.socket) -> None:
         with connection:
             credentials = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
             client_pid, user_id, _ = struct.unpack("3i", credentials)
-            if user_id == os.geteuid() and os.fork() == 0:
+            if user_id != os.geteuid():
+                continue
+            with suppress(OSError):  # the client may have been killed
+                if is_on_another_machine(client_pid):
+                    preload_templates()
+            if os.fork() == 0:
                 try:
                     listener.close()
                     enter_network_of(client_pid)
@@ -105,12 +110,27 @@ def serve(listener: socket.socket) -> None:
                     os._exit(0)
 
 
+@cache
+def preload_templates() -> None:
+    """Compile the pages once. In a cluster of several machines, each web interface would do that as it starts."""
+    from ops.web.server import HERE, WebApp, compile_templates
+
+    compile_templates([WebApp(name, HERE / name, routes=()) for name in ("rooms", "api")])
+
+
+def network_of(pid: int) -> Path:
+    return Path(f"/proc/{pid}/ns/net")
+
+
+def is_on_another_machine(pid: int) -> bool:
+    return not network_of(pid).samefile(network_of(os.getpid()))
+
+
 def enter_network_of(pid: int) -> None:
-    namespace = Path(f"/proc/{pid}/ns/net")
-    if not namespace.samefile("/proc/self/ns/net"):
+    if is_on_another_machine(pid):
         from tests.links.network import enter
 
-        enter(namespace)
+        enter(network_of(pid))
 
 
 def supervise_command(connection: socket.socket) -> None:
