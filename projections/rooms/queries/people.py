@@ -10,7 +10,7 @@ from projections.rooms.history.store import RequestHistory
 
 def known_people(history: RequestHistory) -> list[str]:
     """Return the names of all people and tokens in the log, sorted."""
-    return sorted(history.people, key=fold_for_search)
+    return sorted(history.people, key=lambda name: (fold_for_search(name), name))
 
 
 def person_of_event(history: RequestHistory, seq: int) -> str | None:

@@ -192,7 +192,7 @@ def course_titles(history: RequestHistory, term: str, *, with_held: bool = True)
         if booking.owner:
             continue
         titles[booking.program] = booking.requirements.title or titles.get(booking.program, "")
-        for name in _course_names(booking.requirements.also):
+        for name in sorted(_course_names(booking.requirements.also)):
             titles.setdefault(name, "")
     return {name: titles[name] for name in sorted(titles, key=name_sort_key)}
 
