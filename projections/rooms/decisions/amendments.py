@@ -79,7 +79,7 @@ def apply_amendment_or_cancel(
         old = amend_instructors(old, amendment.accounts, amendment.assignments, scope, calendar)
     new = old
     if any(edits) or "skips_breaks" in values:
-        untimed_values: dict[str, Any] = dict.fromkeys(values.keys() & _UNTIMED_FIELDS)
+        untimed_values: dict[str, Any] = dict.fromkeys(name for name in values if name in _UNTIMED_FIELDS)
         edit = amendment._replace(faculty_id=0, transaction_id="", **untimed_values)
         new = _with_changed_meetings(old._replace(**_UNTIMED_DEFAULTS), edit, scope, calendar)
         new = new._replace(**{name: getattr(old, name) for name in _UNTIMED_FIELDS})
@@ -299,7 +299,7 @@ def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | 
     if series.pattern and scope.first != scope.last:
         days &= series.days
     elif scope.last is None:
-        days &= all_day_times(old_days, series.calendar)
+        days &= all_day_times(sorted(old_days), series.calendar)
     spans = spans_outside(spans_of(hours), ALWAYS - days)
     meetings = [meeting for meeting in series.occurrences(spans) if series.meets_on(meeting.day)]
     if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):

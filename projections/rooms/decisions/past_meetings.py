@@ -35,7 +35,7 @@ def changed_past_day(
     old_rooms, new_rooms = (
         {room: times & old_past_times for room, times, _ in rooms} for rooms in (section.original, result.placements)
     )
-    for room in old_rooms.keys() | new_rooms.keys():
+    for room in old_rooms | new_rooms:
         old_times, new_times = old_rooms.get(room, NEVER), new_rooms.get(room, NEVER)
         changed_times += (old_times - new_times, new_times - old_times)
     days = [day for day, _, _ in calendar.occurrences(union(changed_times))]

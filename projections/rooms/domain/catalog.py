@@ -329,7 +329,7 @@ def _serialize_in_oldest_format(rooms: tuple[Room, ...], missing_positions: froz
     return (
         serialize_rooms_v1(rooms)
         if is_plain and list(rooms) == sorted(rooms, key=_sort_key)
-        else serialize_rooms(rooms, missing_positions)
+        else serialize_rooms(rooms, sorted(missing_positions))
     )
 
 

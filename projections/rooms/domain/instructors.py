@@ -79,7 +79,7 @@ def reassigned_meetings(old: Requirements, new: Requirements) -> Times:
     """Return the meetings of `new` whose time has other instructors in `old`."""
     old_times, new_times = instructor_times(old), instructor_times(new)
     differences = NEVER
-    for account in old_times.keys() | new_times.keys():
+    for account in old_times | new_times:
         before, after = old_times.get(account, NEVER), new_times.get(account, NEVER)
         differences |= (before - after) | (after - before)
     return meetings_beginning_in(new, differences)
@@ -122,14 +122,14 @@ def amend_instructors(
     if calendar is not None and scope.first is not None and scope.last is None:
         later_times = scope_times | calendar.days(scope.first + timedelta(days=1))
     current = {*old.accounts, *accounts}
-    for account in old_times.keys() - accounts:
+    for account in sorted(old_times.keys() - accounts):
         if times[account] != old_times[account] or scope.last is None:
             meetings = meetings_beginning_in(old, times[account])
             if not meetings:
                 del times[account]
             elif not meetings.overlaps(later_times):
                 current.discard(account)
-    return with_instructors(old, times, current)
+    return with_instructors(old, times, sorted(current))
 
 
 def _times_after_editing_accounts(old: Requirements, accounts: tuple[str, ...], scope: Times) -> TimesByAccount:
@@ -138,11 +138,11 @@ def _times_after_editing_accounts(old: Requirements, accounts: tuple[str, ...], 
     if not kept:
         return dict.fromkeys(accounts, ALWAYS)
     vacated = union(times.pop(account) for account in old.accounts if account not in kept)
-    if added := set(accounts) - kept:
+    if added := sorted(set(accounts) - kept):
         # A new account succeeds the removed ones or, if no meeting is vacant, joins all meetings.
         return times | dict.fromkeys(added, vacated if meetings_beginning_in(old, vacated & scope) else ALWAYS)
     without_instructor = vacated - union(times.values())
-    return times | {account: times[account] | without_instructor for account in kept}
+    return times | {account: times[account] | without_instructor for account in sorted(kept)}
 
 
 def carry_instructors(old: Requirements, new: Requirements, calendar: TermCalendar | None) -> Requirements:

@@ -119,7 +119,7 @@ def _with_meetings(
         breaks = ALWAYS - times_within_term(calendar, ALWAYS, class_days_only=True)
         series = replace(series.without_days(breaks), skips_breaks=False)
     # What the patterns cannot express, such as a meeting that was moved across the period's end, becomes an exception.
-    surplus = (span_on_date(*meeting, calendar) for meeting in set(series.meetings) - meetings)
+    surplus = (span_on_date(*meeting, calendar) for meeting in sorted(set(series.meetings) - meetings))
     series = series.cancel(Times.of_spans(merged_spans(surplus)))
     missing = frozenset(meetings.difference(series.meetings))
     series = replace(series, added=series.added | missing, cancelled_dates=series.cancelled_dates - missing)

@@ -97,7 +97,7 @@ class Series:
         listed = set(map(occurrence_of, requirements.dates))
         if listed:
             series = replace(series, added=frozenset(listed.intersection(series.occurrences(spans))))
-            spans = spans_outside(spans, series._times_of(series.added))
+            spans = spans_outside(spans, series._times_of(sorted(series.added)))
             if not spans and not series.skips_breaks:
                 return series
         regular_days = whole_days_overlapping(Times.of_spans(spans))
@@ -234,7 +234,7 @@ class Series:
     def match_meetings_to(self, new: Series, meetings: Sequence[Occurrence]) -> dict[Occurrence, Occurrence | None]:
         """Return the meeting of the pattern of `new` that corresponds to each regular meeting, if there is one."""
         partners: dict[Occurrence, Occurrence] = {}
-        for week in {self._span_of(meeting)[2] for meeting in meetings}:
+        for week in sorted({self._span_of(meeting)[2] for meeting in meetings}):
             partners |= pair_meetings(self._meetings_in_week(self, week), self._meetings_in_week(new, week))
         return {meeting: partners.get(meeting) for meeting in meetings}
 
@@ -259,7 +259,7 @@ class Series:
                 old_original = regular.get(original, original)
                 actual[meeting] = old.exceptions.get(old_original) or old_original
         # Meetings that are listed by date do not record what they replace.
-        pairs = pair_meetings(old_meetings.difference(actual.values()), self.added.difference(actual))
+        pairs = pair_meetings(sorted(old_meetings.difference(actual.values())), sorted(self.added.difference(actual)))
         return regular, actual | {meeting: source for source, meeting in pairs.items()}
 
     def _regular_predecessors(self, old: Series, week: int) -> dict[Occurrence, Occurrence]:
@@ -288,10 +288,8 @@ class Series:
         for actual, original in series.moved_meetings.items():
             if self._overlaps_times(days, actual):
                 exceptions[original] = None
-        added, cancelled_dates = (
-            frozenset(meeting for meeting in meetings if not self._overlaps_times(days, meeting))
-            for meetings in (series.added, series.cancelled_dates)
-        )
+        added = frozenset(each for each in series.added if not self._overlaps_times(days, each))
+        cancelled_dates = frozenset(each for each in series.cancelled_dates if not self._overlaps_times(days, each))
         return replace(
             series, days=self.days - days, exceptions=exceptions, added=added, cancelled_dates=cancelled_dates
         )
@@ -320,7 +318,7 @@ class Series:
         exceptions, added, cancelled_dates = dict(self.exceptions), set(meetings), set(self.cancelled_dates)
         if added.intersection(self.meetings):
             raise MeetingsOverlap("the request already meets at one of the new times")
-        for old, new in pair_meetings(removed, added).items():
+        for old, new in pair_meetings(removed, sorted(added)).items():
             if old in cancelled_dates:
                 cancelled_dates.remove(old)
             elif self._is_in_pattern(removed[old]) and exceptions.get(removed[old]) is None:
@@ -345,7 +343,7 @@ class Series:
 
     def _without_pause_for(self, meetings: set[Occurrence]) -> Series:
         """Take the days of some meetings out of their pause. Other meetings on those days are cancelled one by one."""
-        days = self.paused & all_day_times((meeting.day for meeting in meetings), self.calendar)
+        days = self.paused & all_day_times(sorted(meeting.day for meeting in meetings), self.calendar)
         others = set(self.occurrences(spans_overlapping(self.pattern, days))) - meetings
         exceptions = dict.fromkeys(sorted(others)) | dict(self.exceptions)
         return replace(self, paused=self.paused - days, exceptions=exceptions, restored=self.restored | days)
@@ -381,7 +379,8 @@ class Series:
 def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[Occurrence, Occurrence]:
     """Pair old with new meetings one to one: on the same day by the nearest start, then the rest in order."""
     unpaired_old, unpaired_new = set(old), set(new)
-    same_day = [(left, right) for left, right in product(unpaired_old, unpaired_new) if left.day == right.day]
+    candidates = product(sorted(unpaired_old), sorted(unpaired_new))
+    same_day = [(left, right) for left, right in candidates if left.day == right.day]
     pairs = {}
     for left, right in sorted(same_day, key=lambda pair: (abs(pair[0].start - pair[1].start), pair)):
         if left in unpaired_old and right in unpaired_new:

@@ -251,7 +251,8 @@ class RequestColumns:
         self.terms = {
             term.name: term for term in (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
         }
-        self.wishes.restore(parameters, {name for name, term in self.terms.items() if term.closed_seq is not None})
+        closed_terms = {name: term for name, term in self.terms.items() if term.closed_seq is not None}
+        self.wishes.restore(parameters, closed_terms)
         self._restore_versions(versions)
         self.moves = [MoveRecord(*move) for move in moves]
         for row in (row for row, seq in enumerate(self.ended) if not seq):
@@ -270,7 +271,7 @@ class RequestColumns:
         parameters = self.parameters_of(row)
         accounts = (parameters.fit or ANY).instructors
         index = self._rows_by_account.setdefault(parameters.term, {})
-        for account in set(old_accounts).difference(accounts):
+        for account in sorted(set(old_accounts).difference(accounts)):
             index[account].remove(row)
             if not index[account]:
                 del index[account]

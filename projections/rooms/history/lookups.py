@@ -173,7 +173,7 @@ class HistoryLookups(RoomOccupants):
                 fit = self.parameters_at(mark // 2, at).fit or ANY
                 if 0 < room.seats < (fit.seats or fit.headcount):
                     rows.add(mark // 2)
-        return [self.booking(row, at) for row in rows]
+        return [self.booking(row, at) for row in sorted(rows)]
 
     def past_bookings(self, term: str, at: int | None = None) -> list[Booking]:
         """Return a term's released bookings that keep the rooms of their past meetings, in order of release."""

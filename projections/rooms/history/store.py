@@ -349,7 +349,7 @@ class RequestHistory(HistoryLookups):
         """End all proposals and allocations of a term, and return its name."""
         term = self.terms[self._term_names[number]]
         term.closed_seq = self.seq
-        for row in {mark // 2 for marks in term.given.values() for mark in marks}:
+        for row in sorted({mark // 2 for marks in term.given.values() for mark in marks}):
             if not self.ended[row]:
                 self.answered[row] = self.answered[row] or self.seq
                 self.ended[row] = self.seq

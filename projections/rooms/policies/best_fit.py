@@ -52,7 +52,7 @@ def catalog_index(catalog: Catalog) -> CatalogIndex:
     rooms = {position: room for position, room in enumerate(catalog.rooms) if position not in catalog.missing}
     labelled: defaultdict[str, int] = defaultdict(int)
     for position, room in rooms.items():
-        for label in {normalize_name(label) for label in (room.id, room.building, *room.labels)}:
+        for label in map(normalize_name, (room.id, room.building, *room.labels)):
             labelled[label] |= 1 << position
     buildings: list[list[int]] = [[] for _ in catalog.buildings]
     for position in rooms:

@@ -210,7 +210,7 @@ class Term:
         """Return the single rooms that make up the rooms which a new catalog removes or changes."""
         if self.is_unused:  # the new catalog may have other positions, but nothing refers to the old ones
             return 0
-        positions = set(range(len(self.catalog.rooms))) - self.catalog.missing
+        positions = [room for room in range(len(self.catalog.rooms)) if room not in self.catalog.missing]
         return self.catalog.mask(room for room in positions if not catalog.has_unchanged_room(room, self.catalog))
 
     def occupied_by(self, split: SplitAllocation) -> Iterator[tuple[int, Times]]:

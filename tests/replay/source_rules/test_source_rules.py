@@ -1,0 +1,72 @@
+"""Replicated code reads no set in its own order, and decisions change no state. These rules need no generated input."""
+
+from __future__ import annotations
+
+import pickle
+import subprocess
+import sys
+import tomllib
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+REPOSITORY = Path(__file__).parents[3]
+SAMPLE = "tests/replay/source_rules/sample.py"
+EXEMPTIONS = "tests/replay/source_rules/exemptions.toml"
+
+pytestmark = pytest.mark.timeout(400)  # mypy reads the whole application without a cache
+
+
+def paths_in(*folders):
+    files = [file for folder in folders for file in (REPOSITORY / "projections/rooms" / folder).rglob("*.py")]
+    assert files
+    return {str(file.relative_to(REPOSITORY)) for file in files}
+
+
+@pytest.fixture(scope="module")
+def violations():
+    replicated = paths_in(".") - paths_in("audit", "planning", "queries")
+    deciding = paths_in("decisions", "policies")
+    arguments = [SAMPLE, *sorted(replicated)], [SAMPLE, *deciding]
+    # mypy changes the recursion limit and the garbage collector's settings, so it gets its own process.
+    command = [sys.executable, "-m", "tests.replay.source_rules.violations"]
+    return pickle.loads(subprocess.check_output(command, input=pickle.dumps(arguments), cwd=REPOSITORY))
+
+
+@pytest.fixture
+def exempt_lines():
+    lines = Counter()
+    for exemption in tomllib.loads((REPOSITORY / EXEMPTIONS).read_text(encoding="utf-8"))["exemption"]:
+        assert exemption["reason"]
+        lines.update((exemption["path"], line) for line in exemption["lines"])
+    return lines
+
+
+def test_replicated_code_obeys_the_rules(violations, exempt_lines):
+    # Counting keeps an exemption from covering a copy of its line.
+    unexcused = Counter((each.path, each.line) for each in violations if each.path != SAMPLE) - exempt_lines
+    messages = [
+        f"{each.path}:{each.number}: {each.rule}; {each.remedy}\n    {each.line}"
+        for each in violations
+        if (each.path, each.line) in unexcused
+    ]
+    if messages:
+        pytest.fail("\n".join([*messages, f"If a line is harmless, give the reason in {EXEMPTIONS}."]))
+
+
+def test_every_exemption_is_needed(violations, exempt_lines):
+    unused = exempt_lines - Counter((each.path, each.line) for each in violations)
+    assert not unused, f"these lines have changed or break no rule; remove them from {EXEMPTIONS}: {list(unused)}"
+
+
+@pytest.mark.parametrize(
+    ("comment", "rule"),
+    [("# set order", "a set is read in its own order"), ("# state", "a decision changes the state")],
+)
+def test_rule_reports_exactly_the_marked_lines_of_the_sample(violations, comment, rule):
+    """A rule that no longer understands mypy's types would otherwise pass."""
+    lines = (REPOSITORY / SAMPLE).read_text(encoding="utf-8").splitlines()
+    marked = [line.strip() for line in lines if line.endswith(comment)]
+    assert marked
+    assert [each.line for each in violations if each.path == SAMPLE and each.rule == rule] == marked
