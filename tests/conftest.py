@@ -17,7 +17,13 @@ from hypothesis.internal.conjecture import providers
 
 from tests.scheduling import GroupScheduling, interleave, move_summaries_last
 
-pytest_plugins = ["tests.timeouts", "tests.kept_answers", "tests.seeds", "tests.replay.failure_reports"]
+pytest_plugins = [
+    "tests.timeouts",
+    "tests.kept_answers",
+    "tests.seeds",
+    "tests.replay.failure_reports",
+    "tests.replay.every_test.plugin",
+]
 
 # By default, pytest shows the compared values only for assertions in test files, and not for those in their helpers.
 HELPERS = {f"tests.{path.stem}" for path in Path(__file__).parent.iterdir()}

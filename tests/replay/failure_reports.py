@@ -55,6 +55,8 @@ def _describe_error(error):
 
 def _repeat_command(item):
     words = [os.path.relpath(sys.executable), "-m", "pytest", item.nodeid, *repeat_options(item)]
+    if item.config.getoption("replay_checks"):
+        words.append("--replay-checks")
     if seed := item.config.getoption("randomly_seed", None):
         words.append(f"--randomly-seed={seed}")
     return (f"PYTHONHASHSEED={HASH_SEED} " if HASH_SEED else "") + shlex.join(words)
