@@ -37,22 +37,23 @@ def with_exact_dates(
     """Return a section's requirements with its dates, and whether they book no more than its rows ask for."""
     is_series = not all(row.is_single_date for row in rows)
     requirements = requirements._replace(skips_breaks=is_series and has_several_meetings(requirements))
-    days = [day for row in rows for day in (row.first, row.last) if day]
-    if calendar is None or len(days) < 2 * len(rows):
+    if calendar is None:
         return requirements, True
+    requested_times = union(_requested_times(row, calendar) for row in rows)
+    on_class_days = times_within_term(calendar, requested_times, class_days_only=True)
+    skips_breaks = is_series and bool(on_class_days)
     rounded = Times.of(restrict_to_weeks(requirements.hours, requirements.weeks))
-    requested_times = union(
-        Times.of(restrict_to_weeks(row.hours, row.weeks)) & calendar.days(row.first, row.last) for row in rows
-    )
-    skips_breaks = is_series and bool(times_within_term(calendar, requested_times, class_days_only=True))
-    requested_times = times_within_term(calendar, requested_times, skips_breaks)
     rounded = times_within_term(calendar, rounded, skips_breaks)
-    if is_series:
+    days = [day for row in rows for day in (row.first, row.last) if day]
+    has_all_dates = len(days) == 2 * len(rows)
+    if is_series and has_all_dates:
         first, last = max(min(days), calendar.first), min(max(days), calendar.last)
         requirements = _with_first_and_last_day(requirements, first, last, rounded, calendar)
         rounded &= calendar.days(first, last)
-    # If no weekday matches its date, the row has a warning, and its weekday counts.
-    if rounded == requested_times or not all(_has_meeting(row, calendar) for row in rows if row.is_single_date):
+    if skips_breaks and requested_times != on_class_days:
+        # A series would drop the rows that lie in breaks. If the dates are too many to list, no break is skipped.
+        requirements = requirements._replace(skips_breaks=False)
+    elif rounded == requested_times or not has_all_dates or any(_names_other_weekday(row, calendar) for row in rows):
         return requirements, True
     spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & requested_times).spans]
     dates = listed_dates(calendar, spans, False)
@@ -76,5 +77,14 @@ def _with_first_and_last_day(
     return requirements
 
 
-def _has_meeting(row: RowSchedule, calendar: TermCalendar) -> bool:
-    return Times.of(row.hours).overlaps(calendar.days(row.first, row.last))
+def _requested_times(row: RowSchedule, calendar: TermCalendar) -> Times:
+    """Return a row's meetings. It skips breaks, unless all its meetings lie in them."""
+    times = Times.of(restrict_to_weeks(row.hours, row.weeks))
+    if not _names_other_weekday(row, calendar):
+        times &= calendar.days(row.first, row.last)
+    return times_within_term(calendar, times, class_days_only=True) or times_within_term(calendar, times)
+
+
+def _names_other_weekday(row: RowSchedule, calendar: TermCalendar) -> bool:
+    """Return whether a row's only date is on none of its weekdays. It then has a warning, and its weekdays count."""
+    return row.is_single_date and not Times.of(row.hours).overlaps(calendar.days(row.first, row.last))
