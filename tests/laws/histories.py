@@ -5,11 +5,13 @@ from __future__ import annotations
 import shlex
 import traceback
 from collections import Counter
+from itertools import product
 from random import Random
 from typing import NamedTuple
 
 from tests.laws.campus import ID_SOURCE, OPENING_TIME, ROOM_LIST, SETTINGS, SETUP
-from tests.laws.exceptions import EXCEPTIONS, Case
+from tests.laws.exceptions import EXCEPTIONS
+from tests.laws.exceptions.case import Case
 from tests.laws.generator import Generator
 from tests.laws.laws import LAWS
 from tests.laws.sampled_laws import SAMPLED_LAWS
@@ -42,6 +44,7 @@ class History:
         self.story, self.steps, self.failure, self._is_over = Story(empty_campus), [], None, False
         self.tried, self.accepted, self.exceptions = Counter(), Counter(), Counter()
         self.allows_known_faults, self.shell_lines = allows_known_faults, []
+        self._skipped = set()
 
     def play_random(self, seed, generator_class=Generator):
         generator, sampler = generator_class(seed), Random(seed)
@@ -102,11 +105,16 @@ class History:
         self.story.record(change)
 
     def _judge(self, law, case):
+        if not case.shares_room and any((law, section) in self._skipped for section in case.sections):
+            return
         for exception in EXCEPTIONS:
             is_allowed = self.allows_known_faults or not exception.is_known_fault
             if is_allowed and law in exception.laws and exception.applies(case):
                 self.exceptions[exception.reason] += 1
                 self._is_over = exception.ends_history
+                if exception.skips_section and case.section:
+                    course = case.section.removesuffix(" exam")
+                    self._skipped.update(product(exception.laws, (course, f"{course} exam")))
                 return
         self.failure, self._is_over = Failure(law, case.text), True
 

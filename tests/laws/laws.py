@@ -1,4 +1,4 @@
-"""The laws that every step obeys. Each yields its violations; `exceptions.py` has those that are allowed."""
+"""The laws that every step obeys. Each yields its violations; `exceptions/` has those that are allowed."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import math
 import re
 from collections import Counter
 from itertools import combinations
+from operator import itemgetter
 from typing import NamedTuple
 
 from nodes.config.mail import MailConfig
@@ -19,8 +20,9 @@ from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.visibility import UNRESTRICTED
 from tests.laws.campus import TERM, run_command
+from tests.laws.edits import MOVES, NEW_BOOKINGS
 from tests.laws.free_rooms import can_be_seated
-from tests.laws.timetable import differences, partners_of
+from tests.laws.timetable import ROOM, TIME, differences, partners_of, week_of
 
 MAIL = MailConfig("", "", "", domain="example.edu", language="en", faculties={1: "1@example.edu", 2: "2@example.edu"})
 ENGLISH = get_translations("en")
@@ -35,25 +37,79 @@ class Violation(NamedTuple):
 
 
 def only_what_is_named(change):
-    action = change.action
     for difference in change.differences:
-        section, day, aspect = difference
-        if aspect not in action.aspects.get(section, ()) or not action.covers(day):
-            yield Violation(f"{difference}, which the step does not name", section, difference)
-    if change.outcome.status > 2 or (change.outcome.status and change.differences):
-        yield Violation(f"the step failed with status {change.outcome.status}: {change.outcome.stderr}")
+        if not _is_named(change, difference):
+            yield Violation(f"{difference}, which the step does not name", difference.section, difference)
+    status = change.outcome.status
+    # Imports and their undos apply the rows that they can.
+    is_partial = status == 1 and "import" in change.kind
+    if status and not is_partial and (status > 2 or change.differences):
+        yield Violation(f"the step failed with status {status}: {change.outcome.stderr}")
+
+
+def _is_named(change, difference):
+    """A step also names the sections that are cross-listed with its own, and the other class of a swap."""
+    action = change.action
+    section, day, aspect = difference
+    if not action.covers(day):
+        return False
+    if aspect in action.aspects.get(section, ()):
+        return True
+    partners = partners_of({section}, change.before, change.after) - {section}
+    if any(map(action.aspects.get, partners)):
+        return True
+    if change.kind != "swap_meeting" or aspect != ROOM:
+        return False
+    swapped = [each for each in change.before if each.section in action.aspects and each.day == day]
+    return any(one.overlaps(*other.time) for one in swapped for other in change.before if other.section == section)
 
 
 def ended_meetings_stay(change):
-    old, new = ([each for each in side if each.has_ended(change.story.now)] for side in (change.before, change.after))
+    """A meeting that has ended changes only if the user names its date."""
+    old = [each for each in change.before if each.has_ended(change.story.now)]
+    new = [each for each in change.after if each.has_ended(change.story.now)]
     for difference in differences(old, new):
-        yield Violation(f"{difference}, although that meeting has ended", difference.section, difference)
+        if not _names_date(change, difference.day):
+            yield Violation(f"{difference}, although that meeting has ended", difference.section, difference)
+
+
+def _names_date(change, day):
+    if change.kind == "change_last_day":
+        return str(day) > change.step["meeting"][1]
+    return change.action.first and change.action.covers(day)
 
 
 def cancelled_meetings_stay(change):
+    """A cancelled meeting returns only if the user brings it back."""
+    may_restore = change.kind in (*NEW_BOOKINGS, "restore", "reschedule", "undo_correction")
     for meeting in change.story.cancelled:
-        if change.brings_back(meeting):
+        if change.brings_back(meeting) and not (may_restore and change.action.covers(meeting.day)):
             yield Violation(f"the cancelled meeting of {meeting} has returned", meeting.section, meeting)
+
+
+def edits_stay(change):
+    """Without `--replace`, a list keeps each coming fact that was set by hand."""
+    if not change.sent_list or "--replace" in change.sent_list.options:
+        return
+    for fact, kind in sorted(change.story.edits.added.items()):
+        # Nobody chose the room that follows from a closure or a new size, or the values that an undo brings back.
+        is_chosen = kind in MOVES if fact.aspect == ROOM else kind != "undo_correction"
+        if not is_chosen or fact in change.facts_after:
+            continue
+        for meeting in change.coming(change.facts_before.get(fact, ())):
+            if _still_applies(change, fact, meeting):
+                yield Violation(f"{meeting} has lost the {fact.aspect} that {kind} gave it", fact.section, fact)
+
+
+def _still_applies(change, fact, meeting):
+    """Return whether the class still has the meeting that an edit was made for."""
+    meetings = change.coming(change.after, fact.section)
+    if fact.aspect != TIME:
+        return any(each.day == meeting.day for each in meetings)
+    rows = change.sent_list.sections.get(fact.section, [])
+    is_week_listed = any(week_of(day) == fact.week for day, _, _ in change.wanted_times(rows))
+    # New weekly hours absorb a rescheduled meeting that they overlap.
+    return is_week_listed and not any(each.overlaps(*meeting.time) for each in meetings)
 
 
 def nothing_is_booked_twice(change):
@@ -88,10 +144,23 @@ def mail_follows_changes(change):
             yield Violation(f"needless mail to {person}: {draft.body}", section, person)
         for section, time, rooms in () if draft else sorted(old.keys() ^ new.keys()):
             # A section that joins or leaves a lecturer's class changes none of their meetings.
-            if not all(any(each[1:] == (time, rooms) for each in side) for side in (old, new)):
+            is_kept = all((time, rooms) in map(itemgetter(1, 2), side) for side in (old, new))
+            if not is_kept and not _is_first_booking(change, section, person):
                 yield Violation(f"no mail to {person} about {section} on {time[0]}", section, person)
 
     yield from _mail_to_faculties(change, drafts, before, after)
+
+
+def _is_first_booking(change, section, person):
+    """A first booking is no news to its instructor, nor are a booking's first accounts from a list."""
+    if change.kind in ("book", "book_exam", "spread_exam", "hold"):
+        return True
+    story = change.story
+    numbers = {each.number for each in change.after if each.section == section and person in each.people}
+    if {(section, story.campus.history.booking_by_number(number).faculty_id) for number in numbers} - story.taught:
+        return True
+    former = [each for each in change.before if each.section == section and each.number in numbers]
+    return change.action.listed and former and not any(each.people for each in former)
 
 
 def _mail_to_faculties(change, drafts, before, after):
@@ -161,7 +230,7 @@ def pages_work(change):
 def steps_have_their_effect(change):
     action = change.action
     for section in change.sent_list.sections if change.sent_list else ():
-        if action.aspects[section] or section not in change.story.followed:
+        if action.aspects[section] or change.story.pending[section]:
             for aspect in sorted(change.deviations(section)):
                 yield Violation(f"{section} does not have the {aspect} that its rows state", section, aspect)
     meetings = [each for each in change.after if each.section in action.aspects and action.covers(each.day)]
@@ -209,6 +278,7 @@ LAWS = {
     "named": only_what_is_named,
     "past": ended_meetings_stay,
     "cancelled": cancelled_meetings_stay,
+    "edits": edits_stay,
     "twice": nothing_is_booked_twice,
     "mail": mail_follows_changes,
     "pages": pages_work,

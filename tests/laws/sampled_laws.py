@@ -13,7 +13,7 @@ from projections.rooms.audit.checker import check_rooms
 from tests.laws.campus import SEATS, run_command
 from tests.laws.course_list import WEEKDAYS, times_of
 from tests.laws.laws import Violation
-from tests.laws.timetable import differences, read_timetable
+from tests.laws.timetable import differences, read_timetable, week_of
 from tests.laws.use_cases import REASON
 
 WITHOUT_PREVIEW = ("request", "dismiss", "approve", "reject")
@@ -81,6 +81,7 @@ def last_list_decides(change):
 
     def comparable(timetable):
         meetings = [each for each in change.coming(timetable) if each.day not in story.holidays]
+        meetings = [each for each in meetings if week_of(each.day) not in story.edits.irregular_weeks(each.section)]
         return [each._replace(rooms=(), details=()) for each in meetings if each.section in listed.sections]
 
     yield from _violations(

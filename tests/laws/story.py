@@ -3,35 +3,53 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from copy import deepcopy
 from datetime import datetime
 from functools import cached_property
 from typing import NamedTuple
 
 from tests.laws.campus import TERM, Campus
 from tests.laws.course_list import CourseList, times_of_row
+from tests.laws.edits import Edits, read_facts
+from tests.laws.free_rooms import WITH_COMPUTERS
 from tests.laws.memory_server import crashing_after
-from tests.laws.timetable import PEOPLE, ROOM, SIZE, TIME, differences, partners_of, read_timetable
+from tests.laws.timetable import (
+    ASPECTS,
+    DETAILS,
+    PEOPLE,
+    ROOM,
+    SIZE,
+    TIME,
+    differences,
+    partners_of,
+    read_timetable,
+    week_of,
+)
 from tests.laws.use_cases import UseCases
 
 UNDOS = {"undo_import": "import", "undo_correction": "correction"}
 
 
 class Undoable(NamedTuple):
-    """The time of a change, and the timetables before and after it. `is_partial` means that an undo reverses a part."""
+    """The time of a change, and the timetables before and after it.
+
+    `is_partial` means that an undo reverses a part. An import also has its list, and the edits that preceded it.
+    """
 
     now: datetime
     before: list
     after: list
     is_partial: bool = False
     listed: CourseList | None = None
+    edits: Edits | None = None
 
 
 class Story:
     """The state before the next step.
 
     - `rows`, `options`, `kinds`: by section, its latest rows, their import's options, and the kind of their list
-    - `followed`: the sections whose bookings were as their latest rows ask, at least once
-    - `edits`: by section, the aspects that were changed by hand
+    - `pending`: by section, the aspects that a list named and could not apply, or that an undo reversed
+    - `edits`: the edits by hand that are in force
     - `cancelled`, `moved`: the meetings that were cancelled by hand; the sections and new times of rescheduled ones
     - `displaced`: by room, the sections that its closures moved
     - `undoable`: the latest import, and the latest correction
@@ -43,8 +61,11 @@ class Story:
 
     def __init__(self, empty_campus):
         self.empty_campus, self.campus, self.timetable = empty_campus, empty_campus.copy(), []
-        self.rows, self.options, self.kinds, self.followed = {}, {}, {}, set()
-        self.edits, self.displaced, self.earlier_rows = defaultdict(set), defaultdict(set), defaultdict(list)
+        self.rows, self.options, self.kinds = {}, {}, {}
+        self.pending = defaultdict(set)
+        self.edits = Edits()
+        self.displaced = defaultdict(set)
+        self.earlier_rows = defaultdict(list)
         self.cancelled, self.moved, self.undoable = [], set(), {}
         self.waived_rooms, self.unfinished = defaultdict(set), set()
         self.taught, self.has_rules, self.offer_ids = set(), False, set()
@@ -89,18 +110,18 @@ class Story:
 
     def record(self, change):
         kind, listed = change.kind, change.sent_list
-        changed = {difference.section for difference in change.differences}
         if listed:
             self._record_list(change, listed)
-        elif change.events and kind != "undo_import":
-            for section in partners_of(changed, change.before, change.after) | change.action.aspects.keys():
-                self.edits[section] |= {each.aspect for each in change.differences if each.section == section}
-                self.edits[section] |= change.action.aspects.get(section, set())
+        elif change.events and kind not in ("undo_import", "add_holiday"):
+            self.edits.record_step(change)
             self._record_edit(change)
+        if kind == "undo_import" or (kind == "undo_correction" and change.events and self._is_correction_imported):
+            for section, _, aspect in change.differences:
+                self.pending[section].update(ASPECTS if aspect == TIME else (aspect, ROOM))
         if kind in UNDOS:
-            self.followed -= changed
             self.unfinished |= {each.section for each in {*change.before} ^ {*change.after}}
         if kind == "undo_import" and change.events:
+            self.edits.reinstate(self.undoable["import"].edits)
             self.undoable["import"] = self.undoable["import"]._replace(is_partial=True)
         if "Corrected" in change.events and not change.lecturer:
             self.undoable["correction"] = Undoable(self.now, change.before, change.after, "import" in kind)
@@ -112,15 +133,18 @@ class Story:
         }
         self.timetable = change.after
 
+    @property
+    def _is_correction_imported(self):
+        return self.undoable["correction"].is_partial
+
     def _record_list(self, change, listed):
+        former_edits = deepcopy(self.edits)
         self.unfinished -= listed.sections.keys()
         if any(row["change"] in ("unplaced", "conflicting") for row in change.outcome.rows):
             self.unfinished |= listed.sections.keys()
         for section, rows in listed.sections.items():
-            if not change.deviations(section):
-                self.followed.add(section)
-            elif change.action.aspects[section]:
-                self.followed.discard(section)
+            named_aspects = self.pending[section] | change.action.aspects[section]
+            self.pending[section] = named_aspects & change.unapplied_aspects(section)
             named = {row["Room"] for row in rows if row.get("Room")}
             if "--keep-rooms" not in self.options.get(section, listed.options):
                 self.waived_rooms[section] |= named
@@ -128,11 +152,14 @@ class Story:
                 self.waived_rooms[section] &= named
             self.rows[section], self.options[section], self.kinds[section] = rows, listed.options, listed.kind
             self.earlier_rows[section] += rows
-        self.followed -= change.action.aspects.keys() - listed.sections.keys()  # these have been released
+        for section in change.action.aspects.keys() - listed.sections.keys():  # these have been released
+            self.pending[section] = set(ASPECTS)
+        self.edits.record_list(change)
         if set(change.events) - {"ImportStarted", "ImportAnswersSaved"}:
             is_continued = "ImportStarted" not in change.events and "import" in self.undoable
-            start = self.undoable["import"] if is_continued else Undoable(self.now, change.before, (), listed=listed)
-            self.undoable["import"] = start._replace(after=change.after)
+            if not is_continued:
+                self.undoable["import"] = Undoable(self.now, change.before, (), listed=listed, edits=former_edits)
+            self.undoable["import"] = self.undoable["import"]._replace(after=change.after)
 
     def _record_edit(self, change):
         if change.kind == "cancel":
@@ -198,6 +225,15 @@ class Change:
     def _times_after(self):
         return {(each.section, each.time) for each in self.after}
 
+    @cached_property
+    def facts_before(self):
+        return read_facts(self.story.campus.history, self.before, self.first_seq - 1)
+
+    @cached_property
+    def facts_after(self):
+        history = self.story.campus.history
+        return read_facts(history, self.after, history.seq)
+
     def coming(self, timetable, section=None):
         """Return the meetings after today, which every kind of change treats alike."""
         return [each for each in timetable if each.day > self.story.today and section in (None, each.section)]
@@ -206,17 +242,31 @@ class Change:
         times = {time for row in rows for time in times_of_row(row)}
         return {time for time in times if time[0] > self.story.today and time[0] not in self.story.holidays}
 
+    def unapplied_aspects(self, section):
+        """Return the aspects in which a listed section may still change when its rows are retried."""
+        deviations = self.deviations(section)
+        if not self.coming(self.after, section) and self.wanted_times(self.action.listed.sections[section]):
+            return set(ASPECTS)
+        if not deviations:
+            return set()
+        if deviations <= {ROOM, SIZE, PEOPLE} and partners_of({section}, self.after) == {section}:
+            return deviations | {ROOM, DETAILS}  # `deviations` does not compare details
+        return set(ASPECTS)
+
     def deviations(self, section):
         """Return the aspects in which a listed section's coming meetings are not what its rows state."""
         listed, story = self.action.listed, self.story
         rows = listed.sections[section]
         meetings = [each for each in self.coming(self.after, section) if each.day not in story.holidays]
-        if "Weeks" not in listed.columns and story.had_value(section, "Weeks"):
-            # The booking keeps its weeks.
-            return set() if {each.time for each in meetings} <= self.wanted_times(rows) else {TIME}
-        if {each.time for each in meetings} != self.wanted_times(rows):
-            return {TIME}
-        is_alone, found = partners_of({section}, self.coming(self.after)) == {section}, set()
+        booked = {each.time for each in meetings}
+        wanted = self.wanted_times(rows)
+        keeps_weeks = "Weeks" not in listed.columns and story.had_value(section, "Weeks")
+        wrong_times = booked - wanted if keeps_weeks else booked ^ wanted
+        found = set()
+        if {week_of(day) for day, _, _ in wrong_times} - story.edits.irregular_weeks(section):
+            found.add(TIME)
+        meetings = [each for each in meetings if each.time in wanted]
+        is_alone = partners_of({section}, self.coming(self.after)) == {section}
         kinds = {bool(story.campus.history.booking_by_number(each.number).parameters.labs) for each in meetings}
         if "Labs" in listed.columns and meetings and not {bool(row["Labs"]) for row in rows} <= kinds:
             found.add("kind of room")
@@ -226,7 +276,7 @@ class Change:
         keeps_rooms = all(
             "--keep-rooms" in each for each in (listed.options, story.options.get(section, listed.options))
         )
-        for time in self.wanted_times(rows):
+        for time in booked & wanted:
             own_rows = [row for row in rows if time in times_of_row(row)]
             found.update(
                 _deviations_at_one_time(
@@ -247,4 +297,6 @@ def _deviations_at_one_time(rows, meetings, is_alone, keeps_rooms):
         yield "parallel classes"
     named = {row["Room"] for row in rows if row.get("Room") and keeps_rooms}
     if not all(each.rooms for each in meetings) or (named and not any(named & set(each.rooms) for each in meetings)):
+        yield ROOM
+    if all(row.get("Needs") for row in rows) and any(set(each.rooms) - WITH_COMPUTERS for each in meetings):
         yield ROOM

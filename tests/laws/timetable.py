@@ -10,7 +10,7 @@ from projections.rooms.domain.instructors import instructors_of
 from projections.rooms.domain.periods import Times
 from projections.rooms.history.store import DENIED, HELD
 from projections.rooms.queries.denial_trace import DenialTrace
-from tests.laws.campus import SEATS, TERM
+from tests.laws.campus import FIRST_DAY, SEATS, TERM
 
 TIME, ROOM, PEOPLE, SIZE, DETAILS = ASPECTS = "time", "rooms", "people", "size", "details"
 EXAM = "Exam"
@@ -59,6 +59,10 @@ class Difference(NamedTuple):
 
     def __str__(self):
         return f"{self.section} differs in its {self.aspect} on {self.day}"
+
+
+def week_of(day):
+    return (day - FIRST_DAY).days // 7 + 1
 
 
 def section_of(name, title=""):

@@ -1,0 +1,40 @@
+"""When an edit by hand stops a list, and when it gives way."""
+
+from __future__ import annotations
+
+from tests.laws.exceptions.table import allows
+from tests.laws.free_rooms import WITH_COMPUTERS, free_rooms
+from tests.laws.timetable import ROOM
+
+
+@allows("effect conflict last_list", "an edited field keeps its value")
+def _(case):
+    if case.law == "conflict":
+        return case.edited_aspects & case.named_aspects
+    return case.aspect in case.edited_aspects
+
+
+@allows("effect conflict complete last_list", "an edit stops a replacement")
+def _(case):
+    return case.edits and case.needs_replacement and case.has_unchanged_booking
+
+
+@allows("effect conflict complete last_list", "the section was booked, released or dismissed by hand")
+def _(case):
+    return case.was_decided_by_hand
+
+
+@allows("edits", "a class leaves a room that no longer suits it, or is taken at its new times")
+def _(case):
+    if case.aspect != ROOM:
+        return False
+    meetings = case.change.coming(case.after)
+    edited = case.change.facts_before[case.subject][0]
+    needs = any(row.get("Needs") for row in case.class_rows)
+    has_grown = max(each.size for each in meetings) > max(edited.size, edited.seats)
+    if has_grown or (needs and set(edited.rooms) - WITH_COMPUTERS):
+        return True
+    new_times = {each.time for each in meetings} - {each.time for each in case.before}
+    occupied = [*case.change.before, *case.change.after]
+    free = free_rooms(case.change, new_times, occupied, ignored=case.sections, is_lab="Lab" in edited.rooms)
+    return not free.issuperset(edited.rooms)

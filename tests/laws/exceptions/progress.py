@@ -1,0 +1,249 @@
+"""Why a step may lack its effect, or a row may conflict."""
+
+from __future__ import annotations
+
+from itertools import combinations
+
+from tests.laws.campus import SEATS
+from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
+from tests.laws.exceptions.table import allows
+from tests.laws.story import UNDOS
+from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of
+
+
+@allows("effect", "editing a list of accounts gives a former substitute no meetings that have no instructor")
+def _(case):
+    if case.kind != "hand_over" or case.step["scope"]:
+        return False
+    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
+    return any(
+        not each.people and case.step["person"] in case.booking_before(each).requirements.accounts for each in own
+    )
+
+
+@allows("effect", "a feature that a move has waived stays waived")
+def _(case):
+    if case.kind != "require_feature":
+        return False
+    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
+    return any(case.booking_before(each).requirements.needs for each in own)
+
+
+@allows("seats", "a class that lacked a room in some weeks lacks it at its new times too")
+def _(case):
+    weeks = {each.day.isocalendar().week for each in case.before if not each.rooms}
+    return all(each.day.isocalendar().week in weeks and each.number < case.change.first_seq for each in case.subject)
+
+
+@allows("seats", "the user gives up the room, or names one that is too small")
+def _(case):
+    names_room = case.step.get("room") in (*case.change.action.words, *case.change.action.call)
+    return names_room or case.kind in ("book_exam", "release_room", "undo_offer", *UNDOS)
+
+
+@allows("effect complete last_list", "no room is free for the row")
+def _(case):
+    # A missing member stays in a class whose change is refused, but a listed section must never vanish.
+    if not case.class_rows or (case.rows and case.law == "complete"):
+        return False
+    # A row without a room has all its other values, unless its change is refused as a whole.
+    if case.aspect != ROOM and not case.has_unchanged_booking:
+        return False
+    rows, history = case.class_rows, case.story.campus.history
+    meetings = [each for each in (*case.change.before, *case.change.after) if each.section in case.sections]
+    bookings = [history.booking_by_number(number) for number in {each.number for each in meetings}]
+    # Bookings keep the values of the columns that a list omits.
+    size = max([case.class_size, *(each.requirements.seats for each in bookings if "Students" not in case.columns)])
+    needs = any(row.get("Needs") for row in rows) or any(each.requirements.needs for each in bookings)
+    kinds = {bool(row.get("Labs")) for row in rows}
+    kinds |= {bool(each.parameters.labs) for each in bookings if "Labs" not in case.columns}
+    # A replacement is requested while the old booking still has its room.
+    identities = {(each.faculty_id, bool(each.parameters.labs)) for each in bookings}
+    is_amended = len(rows) == 1 and identities <= {(rows[0]["Faculty"], is_lab) for is_lab in kinds}
+    options = (case.free_rooms(rows, is_lab=is_lab, needs=needs, is_own_room_free=is_amended) for is_lab in kinds)
+    # All parts of a replacement need a room at once.
+    parts = {(row["Hours"], row.get("Room") or row.get("Taught with") or index): row for index, row in enumerate(rows)}
+    needed = max(sum(overlap(one, other) for other in parts.values()) for one in parts.values())
+    return any(sum(SEATS[room] >= size for room in rooms) < needed for rooms in options)
+
+
+@allows("effect conflict", "the named room is unavailable")
+def _(case):
+    for row in case.class_rows if "--keep-rooms" in case.options else ():
+        is_lab = bool(row.get("Labs")) or case.keeps_value("Labs")
+        needs = any(each.get("Needs") for each in case.class_rows) or case.keeps_value("Needs")
+        # A section's rows that name one room are one booking.
+        own = [each for each in case.class_rows if each.get("Room") == row.get("Room")]
+        # Another part of the section, even an absent one, may be in the room.
+        is_whole = not any(one.overlaps(*other.time) for one, other in combinations(case.after, 2))
+        rooms = case.free_rooms(own, is_lab=is_lab, needs=needs, is_own_room_free=is_whole)
+        if row.get("Room") and (row["Room"] not in rooms or SEATS[row["Room"]] < case.class_size):
+            return True
+    return False
+
+
+@allows("effect", "a room that was named before rooms were kept moves no booking")
+def _(case):
+    return case.aspect == ROOM and any(
+        row.get("Room") in case.story.waived_rooms[each] for each in case.sections for row in case.rows
+    )
+
+
+@allows("effect", "overlapping rows that are not parallel classes form one meeting")
+def _(case):
+    def minutes(times):
+        return {(day, minute) for day, start, end in times for minute in range(start, end, 30)}
+
+    booked = minutes(each.time for each in case.change.coming(case.after) if each.day not in case.story.holidays)
+    return case.aspect == TIME and case.has_parallel_rows and booked == minutes(case.change.wanted_times(case.rows))
+
+
+@allows("complete", "the parts of a denied class reach Today one by one")
+def _(case):
+    return "interrupted" in case.text and not any(each.rooms for each in case.before if each.time in case.subject)
+
+
+@allows(
+    "named past twice cancelled",
+    "without its CRN, a row with a new faculty and new times is another section",
+    ends_history=True,
+)
+def _(case):
+    faculties = {case.booking_before(each).faculty_id for each in case.before}
+    latest = case.change.coming(case.before) or case.before
+    shares_times = any(each.overlaps(*time) for each in latest for row in case.rows for time in times_of_row(row))
+    is_transferred = faculties and case.rows and case.rows[0]["Faculty"] not in faculties
+    return is_transferred and "CRN" not in case.columns and not shares_times
+
+
+@allows("effect", "only --again retries an unchanged row that got no room")
+def _(case):
+    was_denied = not all(each.rooms for each in case.change.coming(case.before))
+    known = {column for row in case.former_rows for column in row}
+    # A column that returns has changed only if it has a new value.
+    earlier = {pair for row in case.story.earlier_rows[case.section] for pair in row.items()}
+    rows = [
+        {
+            name: value
+            for name, value in row.items()
+            if name not in ("Room", "Taught with") and (name in known or (value and (name, value) not in earlier))
+        }
+        for row in case.rows
+    ]
+    if case.change.wanted_times(case.rows) == case.change.wanted_times(case.former_rows):  # past weeks do not count
+        rows = [{name: value for name, value in row.items() if name != "Weeks"} for row in rows]
+    is_unchanged = rows and case.former_rows and changed_aspects(case.former_rows, rows) <= {DETAILS, PEOPLE}
+    # Another part of the section may have changed.
+    denied = [each for each in case.change.coming(case.after) if not each.rooms]
+    own = [row for row in rows if any(each.time in times_of_row(row) and each in case.before for each in denied)]
+    if case.aspect == ROOM and (case.rows[1:] or case.former_rows[1:]) and own:
+        is_unchanged = is_unchanged or any(
+            changed_aspects([old], [row]) <= {DETAILS, PEOPLE}
+            for row in own
+            for old in case.story.earlier_rows[case.section]
+        )
+    return was_denied and is_unchanged and "--again" not in case.options
+
+
+@allows("effect conflict", "without --release-missing, the absent parts and members of a class stay")
+def _(case):
+    if not case.rows or "--release-missing" in case.options:
+        return False
+    has_parts = len({each.number for each in case.change.coming(case.before)}) > 1
+    lacks_part = has_parts and {each.time for each in case.change.coming(case.before)} > case.change.wanted_times(
+        case.rows
+    )
+    lacks_part = lacks_part or len({each.number for each in case.change.coming(case.before)}) > len(case.rows)
+    return lacks_part or case.sections - case.listed.sections.keys()
+
+
+@allows("effect conflict", "without --release-missing, a move among several parts is unclear")
+def _(case):
+    for section in case.sections if case.rows and "--release-missing" not in case.options else ():
+        rows, meetings = case.listed_rows(section), [each for each in case.change.before if each.section == section]
+        booked = {each.time for each in case.change.coming(meetings)}
+        has_moved = booked != case.change.wanted_times(rows) or case.has_parallel_rows
+        if rows and meetings and has_moved and (rows[1:] or len({each.number for each in meetings}) > 1):
+            return True
+    return False
+
+
+@allows("conflict", "a new instructor needs an account if the former one had one")
+def _(case):
+    names = {row["Instructor"] for row in case.class_rows if "Instructor" in row}
+    return case.keeps_value("accounts") and any(names - {each.details[2]} for each in case.before if each.details[2])
+
+
+@allows("effect conflict last_list", "a row that is over does not replace a booking that has met", ends_history=True)
+def _(case):
+    if not case.rows or case.change.wanted_times(case.rows):
+        return False
+    bookings = list(map(case.booking_before, case.before))
+    identities = {(row["Faculty"], bool(row.get("Labs"))) for row in case.rows}
+    return len(case.sections) > 1 or any(
+        (each.faculty_id, bool(each.parameters.labs)) not in identities for each in bookings
+    )
+
+
+@allows("effect last_list", "a single date cannot move into the past")
+def _(case):
+    return len(case.before) == 1 and case.rows and not case.change.wanted_times(case.rows)
+
+
+@allows("conflict", "an import does not change a class that is over")
+def _(case):
+    return case.before and not case.change.coming(case.before)
+
+
+@allows(
+    "mail effect conflict last_list", "a row with a new name and new times may be another course", ends_history=True
+)
+def _(case):
+    coming = case.change.coming(case.before)
+    has_new_name = case.rows and any(not each.details[0].startswith(case.rows[0]["Course"] + " ") for each in coming)
+    has_new_name = has_new_name or (
+        case.rows and not coming and any(row["Course"] != case.rows[0]["Course"] for row in case.former_rows)
+    )
+    return has_new_name and {each.time for each in coming} != case.change.wanted_times(case.rows)
+
+
+@allows(
+    "named cancelled effect conflict complete last_list mail twice",
+    "a list covers only its own faculties",
+    ends_history=True,
+)
+def _(case):
+    former = {case.booking_before(each).faculty_id for each in case.change.coming(case.before) or case.before}
+    if not case.change.coming(case.before):  # its meetings may all be cancelled
+        former.update(row["Faculty"] for row in case.former_rows)
+    return case.rows and former - case.listed.covered_faculties(case.section)
+
+
+@allows("last_list", "bookings keep the values of an omitted column")
+def _(case):
+    column = {SIZE: "Students", PEOPLE: "accounts", TIME: "Weeks"}[case.aspect]
+    return case.keeps_value(column)
+
+
+@allows(
+    "named past cancelled edits twice mail effect conflict complete last_list",
+    "a short course counts as an exam",
+    skips_section=True,
+)
+def _(case):
+    listed = case.listed.sections if case.listed else {}
+    name = case.section.removesuffix(" exam")
+    are_short = [is_short(row) for row in (*listed.get(name, ()), *case.story.earlier_rows[name])]
+    is_mixed_up = f"{name} exam" in (*listed, *case.story.rows) or not all(are_short) or (listed and not case.rows)
+    is_mixed_up = is_mixed_up or (listed and any(not case.booking_before(each).origin for each in case.before))
+    has_only_short_rows = (
+        listed and "Date" not in case.columns and all(is_short(row) for rows in listed.values() for row in rows)
+    )
+    return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
+
+
+@allows("last_list", "sections stay combined until their rows separate them")
+def _(case):
+    was_combined = partners_of({case.section}, case.change.coming(case.change.before)) != {case.section}
+    is_unstated = "--cross-listed" not in case.options or any(map(case.keeps_value, ("Room", "Taught with")))
+    return was_combined and is_unstated and case.aspect in (SIZE, PEOPLE)
