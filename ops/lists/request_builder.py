@@ -119,7 +119,8 @@ class RequestBuilder:
             requirements, stated = requirements._replace(accounts=accounts), _with_accounts(stated)
         fit = None if requirements == ANY else requirements
         content = parsed_row.faculty_id, parsed_row.program, parsed_row.classrooms, parsed_row.labs
-        request = ImportedRequest(rows[0].line, transaction_id, *content, fit, row_id, stated)
+        has_crn = bool(self._table.cell(rows[0], CRN))
+        request = ImportedRequest(rows[0].line, transaction_id, *content, fit, row_id, stated, has_crn=has_crn)
         return self._with_meanings(request, rows) if any(any(row.meaning) for row in rows) else request
 
     def _with_meanings(self, request: ImportedRequest, rows: Sequence[Row]) -> ImportedRequest:

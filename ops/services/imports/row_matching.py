@@ -108,16 +108,21 @@ class TermRequests:
     def match_rows(self, rows: Sequence[ImportedRequest]) -> RowMatches:
         """Give each row the most similar request of its section that no other row of that name has.
 
-        Confirmed requests come first. Among the others, the latest one explains why a row has no room.
+        Confirmed requests come first. Among the others, the latest one explains why a row has no room. An equal CRN
+        decides between requests that are equally similar.
         """
         matched: dict[str, TermRequest] = {}
         matched_keys, ambiguous = set[tuple[str, int]](), set[str]()
         pending_rows = [
             (row, _section_name_key(row), self._candidate_requests(row)) for row in map(self.with_stored_dates, rows)
         ]
+        rows_with_crn = []
+        for row, name, candidates in pending_rows:
+            if same_crn := [candidate for candidate in candidates if row.has_same_crn(candidate.origin)]:
+                rows_with_crn.append((row, name, same_crn))
 
         def assign_matches(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
-            for row, name, candidates in pending_rows:
+            for row, name, candidates in (*rows_with_crn, *pending_rows):
                 if row.transaction_id in matched or row.transaction_id in ambiguous:
                     continue
                 unmatched = [

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.headcount import headcount_as_seats, with_headcount
 from projections.rooms.domain.meeting_times import is_weekly
+from projections.rooms.domain.origin import Origin, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.row_dates import is_short_event
@@ -13,12 +14,14 @@ from projections.rooms.planning.row_dates import is_short_event
 CALENDAR_DATES: Final = "calendar_dates"
 """In `ImportedRequest.stated` if the list gives dates instead of weeks."""
 
+_ROW_ID_CHARS_MAX: Final = 64
+
 
 @added_fields(
     "row_id",
     "stated",
     "members",
-    later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",), ("is_spread",)],
+    later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",), ("is_spread",), ("has_crn",)],
 )
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
@@ -35,6 +38,7 @@ class ImportedRequest(NamedTuple):
     - `former_keys`: its faculty id and name under earlier tables of columns. A row without meeting times has its
       transaction id instead of its name
     - `is_spread`: it is sent as a spread request. Until then it has one classroom and its seats, like its row
+    - `has_crn`: `row_id` is a registration number, so it is no row number, however small it is
     """
 
     line: int
@@ -53,6 +57,7 @@ class ImportedRequest(NamedTuple):
     sources: tuple[str, ...] = ()
     former_keys: tuple[tuple[int, str], ...] = ()
     is_spread: bool = False
+    has_crn: bool = False
 
     @property
     def key(self) -> tuple[int, str]:
@@ -78,6 +83,15 @@ class ImportedRequest(NamedTuple):
         fit = self.fit or ANY
         is_dated = is_short_event(fit) and not is_weekly(fit.times)  # the rows of an exam's sittings are merged
         return self.room_counts == (1, 0) and fit.seats > 0 and (self.is_spread or is_dated)
+
+    @property
+    def stored_row_id(self) -> str:
+        """The `row_id` as an origin records it: a long one becomes a digest."""
+        return self.row_id if len(self.row_id) <= _ROW_ID_CHARS_MAX else short_digest(self.row_id)
+
+    def has_same_crn(self, origin: Origin | None) -> bool:
+        """Return whether a booking with this origin was imported under the row's registration number."""
+        return self.has_crn and origin is not None and origin.row_id == self.stored_row_id
 
     def as_sent(self) -> ImportedRequest:
         """Return the request with the room counts and requirements that the servers receive."""

@@ -70,13 +70,16 @@ class RowPairing:
         # The latest request explains why a row has no room.
         ended = [booking for booking in reversed(own) if not booking.is_active]
         others = [booking for booking in self._bookings if booking.is_active and not self.is_from_this_list(booking)]
-        self._pair_by_equal_key(active, lambda item: item.request.key, self._is_unchanged)
+        self._pair_unchanged_by_crn(active, ended)
+        self._pair_by_equal_key(active, _request_key, self._is_unchanged)
         self._pair_by_equal_key(active, _weekly_key, self._is_unchanged)
         # `Regrouping` tells parallel classes apart by their rooms and instructors.
         unpaired = self._unpaired_bookings(active)
         counts = Counter(map(_weekly_key, self._rows)) | Counter(map(_weekly_key, self._unpaired_bookings(own)))
         single = [booking for booking in unpaired if counts[_weekly_key(booking)] == 1]
+        self._pair_by_crn([*single, *others], _section_and_hours_key, self._booking_matches_row)
         self._pair_by_equal_key([*single, *others], _section_and_hours_key, self._booking_matches_row)
+        self._pair_by_crn(ended, _weekly_key, self._is_unchanged)
         self._pair_by_equal_key([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
         ids = RowIds(self._all_rows, active) if self._unpaired_rows() else RowIds((), ())
         for bookings in (active, ended):
@@ -106,6 +109,24 @@ class RowPairing:
         # A request without rooms has nothing to lose. Left over, it would claim the row if its old name returned.
         listed = [booking for booking in ended if booking.request.faculty_id in self.faculty_ids]
         self._pair_unambiguous_matches(listed, ids.stable_id, _may_be_same_activity)
+
+    def _pair_unchanged_by_crn(self, active: Sequence[TermBooking], ended: Sequence[TermBooking]) -> None:
+        """Tell equal rows apart by their CRNs. Their transaction ids depend on their order, so this comes first."""
+        self._pair_by_crn(active, _request_key, self._is_unchanged)
+        self._pair_by_crn(active, _weekly_key, self._is_unchanged)
+        unpaired = self._unpaired_bookings(active)
+        booked_ids = set(map(_row_id_key, unpaired))
+        listed_ids = set(map(_row_id_key, self._rows))
+        vacated = {_weekly_key(booking) for booking in unpaired if _row_id_key(booking) not in listed_ids}
+        contested = set(map(_weekly_key, unpaired))
+        # A row without a room must not take that of an equal section, unless it was denied and that section has left.
+        roomless = []
+        for booking in ended:
+            key = _weekly_key(booking)
+            may_take_room = key in vacated and not booking.is_released
+            if key in contested and not may_take_room and _row_id_key(booking) not in booked_ids:
+                roomless.append(booking)
+        self._pair_by_crn(roomless, _weekly_key, self._is_unchanged)
 
     def _regroup(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], ids: RowIds) -> None:
         regrouping = Regrouping(self._all_rows, ids, self._may_change, self._is_complete)
@@ -242,6 +263,15 @@ class RowPairing:
                 if booking.names == row.names and test(row, booking):
                     self._pair(row, candidates.pop(position))
                     break
+
+    def _pair_by_crn(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
+        """Like `_pair_by_equal_key`, for the rows that also have a booking's CRN."""
+        if any(row.request.has_crn for row in self._rows):
+            self._pair_by_equal_key(
+                bookings,
+                lambda item: (key(item), item.origin.row_id),
+                lambda row, booking: row.request.has_crn and test(row, booking),
+            )
 
     def _group_by_key(
         self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]
@@ -447,6 +477,10 @@ def _section_and_hours_key(item: _Item) -> Hashable:
     """Return a row's section and hours, or a booking's as they are now."""
     hours = item.origin.times.hours if isinstance(item, ListRow) else item.outcome.fit.hours
     return item.request.faculty_id, item.names, hours
+
+
+def _request_key(item: _Item) -> Hashable:
+    return item.request.key
 
 
 def _weekly_key(item: _Item) -> Hashable:
