@@ -81,6 +81,7 @@ class ListOptions:
     cross_listing: bool
     by_room: bool = False
     rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None
+    dividing_rooms: Mapping[int, Sequence[str]] | None = None
     meanings: Sequence[ValueMeaning] = ()
     kept_meanings: Sequence[ValueMeaning] = ()
     roles: Mapping[str, str] = field(default_factory=dict)

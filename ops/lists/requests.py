@@ -96,6 +96,7 @@ def read_requests(
     cross_listing: bool = True,
     by_room: bool = False,
     rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None,
+    dividing_rooms: Mapping[int, Sequence[str]] | None = None,
     duration: int | None = None,
     answers: Answers | None = None,
     saved_answers: Sequence[ImportAnswersSaved] | None = None,
@@ -114,6 +115,7 @@ def read_requests(
     cross_listing: Whether to look for cross-listed sections.
     by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
     rooms_and_instructors: By line, for a table without such columns. They only tell parallel classes apart.
+    dividing_rooms: By line, for such a table, the rooms of the rows whose sections are to be divided by room.
     duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
     answers: What the user says that columns and values mean.
     saved_answers: The answers of earlier imports, or None if the log cannot keep any.
@@ -128,7 +130,7 @@ def read_requests(
     options = ListOptions(
         term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing, by_room
     )
-    options = replace(options, rooms_and_instructors=rooms_and_instructors)
+    options = replace(options, rooms_and_instructors=rooms_and_instructors, dividing_rooms=dividing_rooms)
     source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
     read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
     return read_with_answers(

@@ -32,6 +32,8 @@ def divide_by_room(
     rows: list[ImportedSection], rooms_of: Callable[[Sequence[Row]], Sequence[str]], options: ListOptions
 ) -> list[ImportedSection]:
     """Give the rows their named rooms: all rows with `by_room`, and otherwise those of sections booked by room."""
+    if options.dividing_rooms:  # the caller has chosen the sections
+        return [row._replace(rooms=_given_rooms(row.rows, options.dividing_rooms)) for row in rows]
     if options.by_room:
         return [row._replace(rooms=rooms_of(row.rows)) for row in rows]
     bookings = options.details.listed_bookings
@@ -45,6 +47,10 @@ def divide_by_room(
             for position, row in zip(positions, divided, strict=True):
                 rows[position] = row
     return rows
+
+
+def _given_rooms(rows: Sequence[Row], rooms_by_line: Mapping[int, Sequence[str]]) -> tuple[str, ...]:
+    return tuple(sorted({room for row in rows for room in rooms_by_line.get(row.line, ())}))
 
 
 def _is_booked_by_room(

@@ -12,6 +12,7 @@ from nodes.rooms import principals
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.wire.messages import FAILED, Receipt
 from ops.errors import UNREACHABLE
+from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.files.tables import read_candidate_tables
@@ -26,7 +27,8 @@ from ops.services.imports.list_import import ListImport, find_file_error, with_l
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.permissions import requestable_faculties, require_permission
-from ops.services.imports.section_list_parser import ParsedList, Section, cell_text, parse_section_list
+from ops.services.imports.room_division import read_booked_sections
+from ops.services.imports.section_list_parser import ParsedList, Section, cell_text, named_room_ids, parse_section_list
 from ops.services.imports.section_results import ImportResult, build_import_result
 from ops.services.imports.term_for_import import stored_receipts
 from ops.services.plans import Actor
@@ -94,7 +96,10 @@ def import_sections(
     if is_file:
         parsed_list = ParsedList(_read_file(reader.with_log(log), config, get_actor(), sections), {}, {})
     else:
-        parsed_list = parse_section_list(sections.rows, sections.term, config.faculty_names(), reader.details)
+        read_bookings = partial(log.query_in_child, partial(read_booked_sections, term=sections.term))
+        parsed_list = parse_section_list(
+            sections.rows, sections.term, config.faculty_names(), reader.details, read_bookings
+        )
     # A file has the command's defaults. Rows also retry denials, and override changes that were made by hand.
     options = ImportOptions(
         again=not is_file,
@@ -127,7 +132,28 @@ def import_sections(
     report = ImportReport(job.parsed_file, preview, get_translations("en"), submission)
     import_id = None if submission is None else submission.import_id or None
     warning = unrelated_list_warning(preview, sections.term, get_translations("en")) or None
+    parsed_list = _with_room_notes(sections.rows, parsed_list, report, RoomFinder(reader.details.catalog))
     return build_import_result(sections.rows, parsed_list, report, preview, receipts, import_id, warning)
+
+
+def _with_room_notes(
+    rows: Sequence[Section], parsed_list: ParsedList, report: ImportReport, room_finder: RoomFinder
+) -> ParsedList:
+    """Add a note to each row that lacks its named room because its request has rows in other rooms."""
+    notes = dict(parsed_list.notes)
+    for index, request_index in parsed_list.request_index_by_row.items():
+        request = parsed_list.parsed_file.requests[request_index]
+        booked_rooms = report.rows[request_index].rooms
+        if request.keeps_room or sum(request.room_counts) != 1 or not booked_rooms:
+            continue
+        named_rooms = named_room_ids(rows[index], room_finder)
+        if len(named_rooms) == 1 and named_rooms[0] not in booked_rooms:
+            note = (
+                f"not booked in {named_rooms[0]}, because it shares a booking with rows that name other rooms; "
+                "move its meetings by hand"
+            )
+            notes[index] = [*notes.get(index, ()), note]
+    return parsed_list._replace(notes=notes)
 
 
 def _read_file(reader: ListReader, config: ClusterConfig, actor: Actor, sections: SectionsToImport) -> RequestImport:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import lru_cache
@@ -28,6 +28,7 @@ from ops.lists.requests import RequestImport, TermDetails, read_requests
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time
 from ops.services.bookings.times import parse_dated_spans
+from ops.services.imports.room_division import BookedSections, RoomsByLine, RowPlace, find_room_division, should_divide
 from ops.services.json_types import INTEGER_MAX, Input
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.periods import Times
@@ -117,13 +118,53 @@ def cell_text(value: object) -> str:
 
 
 def parse_section_list(
-    rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails
+    rows: Sequence[Section],
+    term: str,
+    faculties: Mapping[int, str],
+    details: TermDetails,
+    read_bookings: Callable[[], BookedSections] = dict,
 ) -> ParsedList:
-    """Read the rows like `import --columns … --cross-listed`. A faulty row costs only its own section."""
+    """Read the rows like `import --columns … --cross-listed --keep-rooms`. A faulty row costs only its own section.
+
+    `read_bookings` is called only if the rows of a request name different rooms.
+    """
+    # Only a first reading shows which rows make one request, after cross-listed sections are combined.
+    whole = _parse_list(rows, term, faculties, details, {})
+    divisions = list(_find_room_divisions(rows, whole.parsed_file, RoomFinder(details.catalog)))
+    bookings = read_bookings() if divisions else {}
+    dividing_rooms: RoomsByLine = {}
+    for request, division in divisions:
+        if should_divide(request, division, bookings):
+            dividing_rooms |= division
+    return _parse_list(rows, term, faculties, details, dividing_rooms) if dividing_rooms else whole
+
+
+def _find_room_divisions(
+    rows: Sequence[Section], parsed_file: RequestImport, room_finder: RoomFinder
+) -> Iterator[tuple[ImportedRequest, RoomsByLine]]:
+    for request in parsed_file.requests if parsed_file.keeps_rooms else ():
+        places = []
+        for source in parsed_file.source_rows[request.transaction_id]:
+            row = rows[source.line - 1]
+            section = cell_text(row.program).strip(), cell_text(row.group).strip()
+            times = row.hours, cell_text(row.weeks), row.first, row.until, row.on, tuple(row.dates or ())
+            places.append(RowPlace(source.line, section, times, named_room_ids(row, room_finder)))
+        if division := find_room_division(places):
+            yield request, division
+
+
+def named_room_ids(row: Section, room_finder: RoomFinder) -> list[str]:
+    """Return the term's rooms that a row names."""
+    return [room.id for room in room_finder.rooms_in(cell_text(row.room))]
+
+
+def _parse_list(
+    rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails, dividing_rooms: RoomsByLine
+) -> ParsedList:
     problems: dict[int, Sequence[Diagnostic]] = {}
     field_errors: dict[int, Sequence[Diagnostic]] = {}
     try:
-        parsed_file = _parse_rows_as_table(rows, term, faculties, details, field_errors)
+        parsed_file = _parse_rows_as_table(rows, term, faculties, details, dividing_rooms, field_errors)
     except InvalidImportFile as error:
         # No row is usable, and the reader's message is about a file's columns.
         code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
@@ -247,11 +288,12 @@ def _add_row_fields_to_request(
 def _apply_named_rooms(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:
     """Let a request keep the room that its rows name, or prefer them if they name several. Raises _InvalidField."""
     rooms: dict[str, None] = {}
-    for name in (cell_text(row.room) for row in rows):
-        found = room_finder.rooms_in(name) if name else ()
+    for row in rows:
+        name = cell_text(row.room)
+        found = named_room_ids(row, room_finder)
         if name and not found and not is_placeholder(name):
             raise _InvalidRowField("room", f"the term has no room {name}")
-        rooms.update((room.id, None) for room in found)
+        rooms |= dict.fromkeys(found)
     if not rooms:
         return request
     request = with_named_room(with_first_preference(request, list(rooms)), list(rooms))
@@ -280,6 +322,7 @@ def _parse_rows_as_table(
     term: str,
     faculties: Mapping[int, str],
     details: TermDetails,
+    dividing_rooms: RoomsByLine,
     field_errors: dict[int, Sequence[Diagnostic]],
 ) -> RequestImport:
     """Read the rows as a table. Those with invalid dates are left out and added to `field_errors`, by index."""
@@ -313,7 +356,13 @@ def _parse_rows_as_table(
         line: (cell_text(row.room), cell_text((row.details or {}).get(INSTRUCTOR))) for line, row in enumerate(rows, 1)
     }
     parsed_file = read_requests(
-        source, term, faculties, columns=",".join(columns), details=details, rooms_and_instructors=given
+        source,
+        term,
+        faculties,
+        columns=",".join(columns),
+        details=details,
+        rooms_and_instructors=given,
+        dividing_rooms=dividing_rooms,
     )
     return parsed_file.with_combined_sections(parsed_file.combinable_listings)
 
