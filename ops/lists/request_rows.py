@@ -96,6 +96,7 @@ _PROGRAM: Final = (
     "matiere formation corso laurea studi insegnamento assignatura grau nom"
 )
 _COURSE_TITLES: Final = ("course title", "title", "long title", "short title", "course id", "titulo", "titel", "titre")
+_MODULE_TITLES: Final = ("module title", "module name")
 
 REQUEST_COLUMNS: Final = build_vocabulary(
     PROGRAM,
@@ -112,6 +113,7 @@ REQUEST_COLUMNS: Final = build_vocabulary(
     (IGNORED, "number numero no cantidad quantidade"),
     key_titles=_COURSE_TITLES,
     explicit_fields=EXTRA_FIELDS,
+    fallback_key_titles=_MODULE_TITLES,
 )
 SECTIONS: Final = build_vocabulary(
     PROGRAM,
@@ -148,6 +150,7 @@ SECTIONS: Final = build_vocabulary(
     repeatable=(PROGRAM, HOURS, DAYS, FROM, UNTIL, DATES),
     key_titles=_COURSE_TITLES,
     explicit_fields=EXTRA_FIELDS,
+    fallback_key_titles=_MODULE_TITLES,
 )
 """The vocabulary of section files. A `room` column names a room rather than counting rooms."""
 

@@ -45,6 +45,7 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable, find_table
+from ops.lists.times.compact_starts import compact_start_warnings
 from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.schedule_columns import find_ignored_times
 from ops.lists.times.weekday_columns import require_whole_week
@@ -66,6 +67,8 @@ def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[Detec
         table = sections if is_explicit else detect_course_number_columns(sections)
     else:
         table = _table_without_times(source, sections, options)
+    for warning in compact_start_warnings(sections) if sections else ():
+        table = table.with_note(warning)
     table = _require_faculty_source(
         table, options.faculties, has_default=options.faculty_id is not None, is_explicit=is_explicit
     )
@@ -112,6 +115,9 @@ def _table_without_times(source: DecodedFile, sections: DetectedTable | None, op
 
 
 def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
+    if warning := next(compact_start_warnings(sections), None):
+        lacks_only_duration = not sections.chosen_indexes.isdisjoint(sections.column_indexes(FROM))
+        return InvalidImportFile(Diagnostic("no_end") if lacks_only_duration else warning)
     return InvalidImportFile(Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",)))
 
 

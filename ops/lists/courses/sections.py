@@ -27,6 +27,7 @@ from ops.lists.tables.columns import (
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable, find_table
+from ops.lists.times.compact_starts import expand_compact_starts
 from ops.lists.times.date_columns import detect_date_columns
 from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
 from ops.lists.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
@@ -113,6 +114,7 @@ def detect_time_columns(table: DetectedTable, options: ListOptions) -> DetectedT
     if options.columns is None:
         table = resolve_ambiguous_columns(table)
     table = detect_date_columns(mark_named_extra_columns(table), options.details.time_zone)
+    table = expand_compact_starts(table, options)
     return without_unusable_dates(table) if options.columns is None and options.first_day is None else table
 
 

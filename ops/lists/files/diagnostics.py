@@ -59,6 +59,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
     "unused_dates": "column {0} has dates that are not used: they do not limit when rooms are booked",
     "unused_times": "column {0} has times ({1}) that are not used",
+    "compact_start": "column {0} has numbers ({1}) that are not read as times: if they are starts, "
+    'pass --column "{0}=from" and give an end or a duration',
     "extra_cells": "more cells than the header, so values may be in the wrong columns: put quotes around text that "
                    "contains the separator",
     "weekly_row": "no date, unlike other rows: booked for every week",
@@ -210,7 +212,7 @@ WARNINGS: Final = frozenset((
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
     "parallel_rows", "room_differs", "extra_cells", "far_cells", "other_sheet_row", "unused_days",
     "nameless_meeting", "bad_account", "many_accounts", "accounts_need_upgrade", "week_counts", "unused_labs",
-    "outside_domain", "unused_column", "kept_skip", "su_is_sunday",
+    "outside_domain", "unused_column", "kept_skip", "su_is_sunday", "compact_start",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

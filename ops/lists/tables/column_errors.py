@@ -15,7 +15,7 @@ from ops.lists.values.summary import ColumnTable, summarize_columns
 
 COLUMN_ERRORS: Final = frozenset((
     "no_header", "no_column", "repeated_role", "no_faculty", "no_days", "no_start_and_end", "no_end", "passed_times",
-    "partial_week",
+    "partial_week", "compact_start",
 ))  # fmt: skip
 """The errors that other roles for the columns may correct."""
 
@@ -49,7 +49,7 @@ def add_column_table(
     for index, column in enumerate(summarize_columns(with_meanings(table, ()), ())):
         # Without a choice, the same reading would be refused again.
         is_unconfirmed = code == "no_header" and column.role != IGNORED
-        is_blamed = code in ("passed_times", "partial_week") and table.title(index) in (
+        is_blamed = code in ("passed_times", "partial_week", "compact_start") and table.title(index) in (
             error.diagnostic.values[0],
             *error.diagnostic.values[0].split(", "),
         )

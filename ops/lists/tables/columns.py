@@ -44,6 +44,8 @@ class ColumnVocabulary(NamedTuple):
     repeatable: The fields that may appear in more than one column.
     key_titles: Titles that denote the key field only if no other column does, best first.
     explicit_fields: Fields that `--columns` names by exactly these words, whatever they would mean as titles.
+    fallback_key_titles: Like `key_titles`, but only for a table that would otherwise be refused. They affect neither
+        the choice of a sheet nor a table whose key column the user chose, so that no imported name changes.
     """
 
     key: str
@@ -53,6 +55,7 @@ class ColumnVocabulary(NamedTuple):
     repeatable: tuple[str, ...] = (LABELS,)
     key_titles: tuple[str, ...] = ()
     explicit_fields: tuple[str, ...] = ()
+    fallback_key_titles: tuple[str, ...] = ()
 
 
 def build_vocabulary(
@@ -62,11 +65,14 @@ def build_vocabulary(
     repeatable: tuple[str, ...] = (),
     key_titles: tuple[str, ...] = (),
     explicit_fields: tuple[str, ...] = (),
+    fallback_key_titles: tuple[str, ...] = (),
 ) -> ColumnVocabulary:
     """Build a `ColumnVocabulary` from pairs of a field and the space-separated header words that identify it."""
     sets = tuple((field, word_set(text)) for field, text in words)
     all_words = frozenset[str]().union(*(field_words for _, field_words in sets))
-    return ColumnVocabulary(key, roles, sets, all_words, (LABELS, *repeatable), key_titles, explicit_fields)
+    return ColumnVocabulary(
+        key, roles, sets, all_words, (LABELS, *repeatable), key_titles, explicit_fields, fallback_key_titles
+    )
 
 
 SEATS_WORDS: Final = (
@@ -100,6 +106,7 @@ ROOMS: Final = build_vocabulary(
         "salle stanza espai",
     ),
     (ROOM, "id code name number no codigo cod clave nombre numero nome nummer bezeichnung nom codice codi"),
+    fallback_key_titles=("venue name",),
 )
 _EXPORT_TITLES: Final = {"id": ROOM, "kind": TYPE, "building": BUILDING, "seats": SEATS}
 """The column titles of a file exported by Aulario. If all are present, they take precedence over other titles."""
@@ -185,6 +192,25 @@ def find_header_row(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | N
             columns = [Column(title, field or IGNORED) for title, field in zip(titles, fields, strict=True)]
             return HeaderRow(index, _ignore_current_faculty(columns) if vocabulary is ROOMS else columns)
     return None
+
+
+def find_fallback_header(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
+    """Return the header of a table that has two known titles only if `fallback_key_titles` count."""
+    for index, row in enumerate(table.rows[:HEADER_ROWS_MAX]):
+        titles = map(collapse_whitespace, row.cells)
+        columns = [Column(title, field_for_title(title, vocabulary) or IGNORED) for title in titles]
+        has_known_title = any(column.field != IGNORED for column in columns)
+        if has_known_title and find_fallback_key(columns, vocabulary) is not None:
+            return HeaderRow(index, columns)
+    return None
+
+
+def find_fallback_key(columns: Sequence[Column], vocabulary: ColumnVocabulary) -> int | None:
+    """Return the index of the column that stands in for a missing key column, if there is one."""
+    if any(column.field == vocabulary.key for column in columns):
+        return None
+    titles = [" ".join(words_in(column.title)) for column in columns]
+    return next((titles.index(title) for title in vocabulary.fallback_key_titles if title in titles), None)
 
 
 def _export_field(title: str) -> str:

@@ -10,8 +10,8 @@ from ops.lists.files.sheet_xml import is_xlsx
 from ops.lists.files.tables import SEPARATORS, DecodedFile, Row, SourceRow, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
 from ops.lists.files.xlsx_editor import SheetCells, edit_xlsx, values_as_xlsx
-from ops.lists.tables.columns import ColumnVocabulary, cell_at, find_header_row, parse_column_names
-from ops.lists.tables.table_detection import find_title_row, select_tables
+from ops.lists.tables.columns import ColumnVocabulary, cell_at, parse_column_names
+from ops.lists.tables.table_detection import find_known_header, find_title_row, select_tables
 from projections.rooms.planning.preview import ImportedRequest
 
 TITLES: Final = ("Aulario room", "Aulario note")
@@ -69,7 +69,7 @@ def _result_cells(
 ) -> SheetCells:
     """Return the cells of the two columns in every row from the header on, so that no earlier text remains."""
     header, existing = _find_titles(table)
-    if header is None and (known_header := find_header_row(table, vocabulary)) is not None:
+    if header is None and (known_header := find_known_header(table, vocabulary)) is not None:
         header = known_header.row_index
     elif header is None and columns is not None:
         header = find_title_row(table.rows, parse_column_names(columns, None, vocabulary), vocabulary)

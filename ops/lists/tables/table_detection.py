@@ -45,6 +45,8 @@ from ops.lists.tables.columns import (
     collapse_whitespace,
     column_with_role,
     field_for_title,
+    find_fallback_header,
+    find_fallback_key,
     find_header_row,
     ignore_duplicate_columns,
     name_columns,
@@ -102,9 +104,13 @@ def _differs_from_cells(title: str, cells_below: Sequence[str]) -> bool:
     )
 
 
+def find_known_header(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
+    return find_header_row(table, vocabulary) or find_fallback_header(table, vocabulary)
+
+
 def find_titles(table: Table, vocabulary: ColumnVocabulary) -> HeaderRow | None:
     """Return a table's header even if few of its titles are known, or None if the table begins with data."""
-    if (header := find_header_row(table, vocabulary)) is not None:
+    if (header := find_known_header(table, vocabulary)) is not None:
         return header
     index = find_first_multi_cell_row(table.rows)
     titles = list(map(collapse_whitespace, table.rows[index].cells))
@@ -436,7 +442,7 @@ def _read_table(
     check_cell_limit(table)
     detected = read_columns(table, vocabulary, column_names, roles)
     check_row_limit(detected.rows, is_truncated=table.is_truncated)
-    if column_names is None and not detected.fixed_roles and find_header_row(table, vocabulary) is None:
+    if column_names is None and not detected.fixed_roles and find_known_header(table, vocabulary) is None:
         row = table.rows[find_first_multi_cell_row(table.rows)]
         raise InvalidImportFile(Diagnostic("no_header", (str(row.line), truncate_for_message(",".join(row.cells)))))
     if detected.column_index(vocabulary.key) is None:
@@ -457,7 +463,7 @@ def read_columns(
     notes = []
     if table.overlong_lines:
         notes.append(Diagnostic("far_cells", (str(COLUMNS_MAX),), table.overlong_lines, table.sheet))
-    if (header := find_header_row(table, vocabulary)) is None:
+    if (header := find_known_header(table, vocabulary)) is None:
         if column_names is None:
             header = find_titles(table, vocabulary)
         else:
@@ -497,7 +503,10 @@ def read_columns(
     unique = titled if column_names is not None else ignore_duplicate_columns(titled, rows, vocabulary.repeatable)
     notes += _ambiguous_key_notes(titled, unique, vocabulary.key)
     columns = [chosen.get(index, column) for index, column in enumerate(unique)]
-    return DetectedTable(columns, rows, notes, names=names, fixed_roles=fixed)
+    detected = DetectedTable(columns, rows, notes, names=names, fixed_roles=fixed)
+    if column_names is None and (key_index := find_fallback_key(columns, vocabulary)) is not None:
+        return detected.with_detected_field(key_index, vocabulary.key)
+    return detected
 
 
 def _may_repeat(field: str, vocabulary: ColumnVocabulary) -> bool:

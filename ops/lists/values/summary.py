@@ -54,7 +54,7 @@ class ColumnSummary(NamedTuple):
     """A row of the table of columns.
 
     note: Why an unused column may matter.
-    needs_choice: Whether the file is refused until the user chooses the column's role, even if it is `role`.
+    needs_choice: Whether the column cannot be read until the user chooses its role, even if it is `role`.
     """
 
     name: str
@@ -101,7 +101,7 @@ def summarize_columns(
     note_by_title = {
         title: note
         for note in notes
-        if note.code in UNUSED_COLUMN_WARNINGS or note.code == "unused_addresses"
+        if note.code in UNUSED_COLUMN_WARNINGS or note.code in ("unused_addresses", "compact_start")
         for title in (note.values[0], *note.values[0].split(", "))
     }
     groups: dict[int, Sequence[int]] = {index: [index] for index in range(len(table.columns))}
@@ -124,7 +124,8 @@ def summarize_columns(
         else:
             priority = _OTHER if column.field == IGNORED else _USED
         samples = list(islice(table.distinct_cells(index), SAMPLES))
-        summaries.append(ColumnSummary(table.names[index], column.role, samples, values, note, priority))
+        needs_choice = column.field == FROM and note is not None and note.code == "compact_start"
+        summaries.append(ColumnSummary(table.names[index], column.role, samples, values, note, priority, needs_choice))
     return summaries
 
 
