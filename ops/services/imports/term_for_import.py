@@ -15,15 +15,16 @@ from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.continuation import continuable_imports
+from ops.services.imports.room_history import read_room_sources
 from ops.services.outside_accounts import university_domains
-from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
+from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.events import OVER_CAPACITY
-from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_short_event
@@ -185,7 +186,10 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
     """Return which of a term's requests an import withdrew or amended, and which were dismissed or moved by hand."""
     if history is None or term not in history.terms:
         return ImportHistory(amended={})
-    withdrawn, dismissed, undone, moved, amended = set[int](), set[int](), set[int](), set[int](), {}
+    withdrawn: set[int] = set()
+    dismissed: set[int] = set()
+    undone: set[int] = set()
+    amended = {}
     for booking in history.bookings(term, (RELEASED, DENIED)):
         if _release_or_dismissal_reason(booking) in _IMPORT_REASONS:
             withdrawn.add(booking.answered_seq)
@@ -196,8 +200,8 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
     for booking in history.revised_bookings(term):
         if not booking.requirements.origin and (requirements := _imported_requirements(booking)) is not None:
             amended[booking.answered_seq] = requirements
-        if any(map(_is_move_by_hand, booking.timeline())):
-            moved.add(booking.answered_seq)
+    room_sources = read_room_sources(history, term)
+    moved = {seq for seq, sources in room_sources.items() if sources.by_hand}
     denials = {history.booking(row).number for row in open_denials(history, term)}
     continuable = continuable_imports(history, term, current_moment())
     over_capacity = {
@@ -206,12 +210,9 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         if booking.parameters.policy == OVER_CAPACITY
         for room in booking.proposed_room_ids
     }
-    return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone, continuable, over_capacity)
-
-
-def _is_move_by_hand(step: BookingStep) -> bool:
-    new_rooms = {room for room, _, _ in step.after.placements} - {room for room, _, _ in step.before.placements}
-    return bool(new_rooms) and step.reason not in (*_IMPORT_REASONS, MOVED_FOR_LIST)
+    return ImportHistory(
+        withdrawn, dismissed, amended, denials, moved, undone, continuable, over_capacity, room_sources
+    )
 
 
 def _imported_requirements(booking: Booking) -> Requirements | None:

@@ -21,10 +21,11 @@ from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState, effect_between
-from projections.rooms.domain.origin import KEPT_LATER
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.carried_exceptions import exact_correction
 from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.kept_rooms import NamedRoomMove, change_rooms, return_to_former_rooms
 from projections.rooms.planning.list_comparison import Conflict, ListComparison
@@ -42,7 +43,9 @@ class BookingChanges:
     ) -> None:
         self._dry_run, self._term, self._preview, self._rows = dry_run, dry_run.term(term), preview, rows
         self._comparisons = [*comparison.rows, *comparison.remainders]
-        self._trial = ReplacementTrial(dry_run, term, rows, preview.first_day)
+        self._handovers = comparison.handovers
+        self._meeting_edits = comparison.meeting_edits
+        self._trial = ReplacementTrial(dry_run, term, rows, preview.first_day, comparison.handovers)
         self._steps: list[CorrectPlacements | ReplacementStep] = []
         self._before = {
             each.transaction_id: dry_run.booking(each.faculty_id, each.transaction_id)
@@ -76,6 +79,8 @@ class BookingChanges:
             while self._replace(moves_at_once=follows_steps):
                 pass
             self._change_rooms()
+            if self._exclude_displaced_meetings():
+                self._change_rooms()
             if not follows_steps:
                 break
             self._seat_grown_classes()
@@ -85,7 +90,9 @@ class BookingChanges:
                     break
         for index in self._displaced:
             self._return_to_former_rooms(index)
+        self._record_cancelled_dates()
         self._mark_unfinished_rows()
+        self._refuse_failed_handovers()
         for index, key in self._settled_denials.items():
             if self._rows[index].is_amended:
                 self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
@@ -166,10 +173,7 @@ class BookingChanges:
         """Return False if a replaced booking had another room than its row names, for a reason that still holds."""
         request, comparison = self._rows[index].wish, self._comparisons[index]
         fields = {change.field for change in comparison.changes}
-        is_placed = any(
-            each.is_moved_by_hand or not each.origin.has_kept_rooms or each.origin.rooms_kept == KEPT_LATER
-            for each in comparison.former
-        )
+        is_placed = not all(each.may_return_to_named_room for each in comparison.former)
         return request.keeps_room and not (is_placed and FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES)))
 
     def _await_named_room(self, index: int) -> None:
@@ -200,6 +204,39 @@ class BookingChanges:
                         has_other_features=False,
                         seq=0,
                     )
+
+    def _exclude_displaced_meetings(self) -> bool:
+        """Let blocked moves omit the meetings that a closure displaced, and return whether there are such moves.
+
+        The new room may be closed on the same days, as when a whole building closes.
+        """
+        limited = {}
+        for index, move in self._moves.items():
+            booking = self._comparisons[index].booking
+            if booking is not None and booking.is_displaced and index not in self._amendments:
+                limited[index] = move._replace(only_from=booking.origin.room)
+        self._moves |= limited
+        return bool(limited)
+
+    def _record_cancelled_dates(self) -> None:
+        for index, edits in self._meeting_edits.items():
+            key = self._rows[index].wish.key
+            current = self._dry_run.booking(*key).requirements
+            origin = Origin.from_stored(current.origin)
+            if index in self._amendments or origin is None:
+                continue
+            recorded = edits.with_cancelled_dates(current, edits.meetings_of(origin.times))
+            correction = exact_correction(Amendment(*key), current, recorded)
+            if recorded != current and self._dry_run.apply(self._term.name, correction) is None:
+                self._steps.append(correction)
+
+    def _refuse_failed_handovers(self) -> None:
+        """Do not request a moved meeting that its class still has, because the class's own change was refused."""
+        rows = self._rows
+        for index, holders in self._handovers.items():
+            is_new = rows[index].original is None and not rows[index].former
+            if is_new and any(rows[holder].is_refused for holder in holders.values()):
+                rows[index] = _mark_refused(rows[index], Result("", DENIED, NOT_ENOUGH_ROOMS, OTHER_PART_REFUSED))
 
     def _mark_unfinished_rows(self) -> None:
         rows = self._rows

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from datetime import date
 
@@ -10,12 +10,14 @@ from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.decisions.amendments import apply_amendment_or_cancel
 from projections.rooms.domain.date_scope import WHOLE
 from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Period, Times
 from projections.rooms.domain.requested_dates import merged_spans, span_on_date
-from projections.rooms.domain.requirements import display_name
+from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.series import Series, dated_span_of
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.planning.dry_run import NO_CORRECTION
+from projections.rooms.planning.meeting_edits import MeetingEdits, Meetings, is_booked_by_date
 
 
 def corrections_for_exceptions(
@@ -26,39 +28,37 @@ def corrections_for_exceptions(
     shared: Times,
     *,
     keeps_name: bool,
+    handed_over: Collection[Occurrence] = (),
 ) -> Iterator[CorrectPlacements]:
     """Yield a correction for the name, one for the cancellations, and one for each move, which may find no room.
 
     `section_times` are the weekly hours of all new bookings of the section. `shared` are the meetings that `new` takes
-    over from other bookings, which stay as they are.
+    over from other bookings, which stay as they are. `handed_over` are moved meetings that other rows book.
     """
     amendment = Amendment(new.faculty_id, new.transaction_id)
     name = display_name(old.program, old.requirements)
     if keeps_name and old.requirements.name and name != display_name(new.program, new.requirements):
         yield NO_CORRECTION._replace(amendments=(amendment._replace(name=name),))
-    if (calendar := new.calendar) is None:
+    calendar = new.calendar
+    if calendar is None or not (old.requirements.hours and new.requirements.hours):
         return
-    series, booked = Series.of(old.requirements, calendar), Series.of(new.requirements, calendar)
-    if not (series.pattern and booked.pattern):  # a request for single dates already lists the remaining ones
-        return
-    if (other_parts := section_times - Times.of(new.requirements.hours)) and series.exceptions:
-        # An exception would otherwise follow its meeting into every part of a divided class.
-        own = {key: value for key, value in series.exceptions.items() if not _is_during(key, other_parts, calendar)}
-        series = replace(series, exceptions=own)
-    if new.requirements.hours != old.requirements.hours:
-        series = series.with_hours(new.requirements.hours, ALWAYS)
-    series = series.without_days(series.days - booked.days).with_days_added(booked.days)
-    wanted, actual = (
-        {meeting for meeting in version.meetings if first_day is None or meeting.day >= first_day}
-        for version in (series, booked)
-    )
-    originals = {meeting: series.moved_meetings.get(meeting) for meeting in sorted(wanted - actual)}
+    booked = Series.of(new.requirements, calendar)
+    other_parts = section_times - Times.of(new.requirements.hours)
+    since = str(first_day or "")
+    actual = frozenset(meeting for meeting in booked.meetings if str(meeting.day) >= since)
+    if is_booked_by_date(old.requirements) or not booked.pattern:
+        edited = _edited_dates(old.requirements, actual, other_parts, calendar, since)
+    else:
+        edited = _edited_series(old.requirements, new.requirements, other_parts, calendar)
+    wanted = {meeting for meeting in edited if str(meeting.day) >= since} - (set(handed_over) - actual)
+    originals = {meeting: edited[meeting] for meeting in sorted(wanted - actual)}
     cancelled = sorted(actual - wanted - set(originals.values()))
     cancelled = [meeting for meeting in cancelled if not _is_during(meeting, shared, calendar)]
-    if cancelled == booked.meetings and not originals:  # only an exact correction can cancel every meeting
+    if (
+        cancelled and cancelled == booked.meetings and not originals
+    ):  # only an exact correction can cancel every meeting
         empty = apply_amendment_or_cancel(new.requirements, amendment._replace(cancels=True), WHOLE, calendar)
-        values = {name: value for name, value in empty._asdict().items() if value != getattr(new.requirements, name)}
-        yield NO_CORRECTION._replace(amendments=(amendment._replace(**values),), exact=True)
+        yield exact_correction(amendment, new.requirements, empty)
     elif cancelled:
         yield NO_CORRECTION._replace(
             amendments=(amendment._replace(cancels=True),), at=_meeting_periods(cancelled, calendar)
@@ -69,6 +69,45 @@ def corrections_for_exceptions(
         replaced = original if original is not None and original in actual - wanted else meeting
         move = amendment._replace(dates=(dated_span_of(meeting),))
         yield NO_CORRECTION._replace(amendments=(move,), at=_meeting_periods([replaced], calendar))
+
+
+def exact_correction(amendment: Amendment, old: Requirements, new: Requirements) -> CorrectPlacements:
+    """Return the correction that stores `new` in the booking that an empty amendment names."""
+    values = {name: value for name, value in new._asdict().items() if value != getattr(old, name)}
+    return NO_CORRECTION._replace(amendments=(amendment._replace(**values),), exact=True)
+
+
+def _edited_series(
+    old: Requirements, new: Requirements, other_parts: Times, calendar: TermCalendar
+) -> dict[Occurrence, Occurrence | None]:
+    """Return the meetings of `new` with the exceptions of `old`, each with its original time if it was moved."""
+    series = Series.of(old, calendar)
+    if other_parts and series.exceptions:
+        # An exception would otherwise follow its meeting into every part of a divided class.
+        own = {key: value for key, value in series.exceptions.items() if not _is_during(key, other_parts, calendar)}
+        series = replace(series, exceptions=own)
+    if new.hours != old.hours:
+        series = series.with_hours(new.hours, ALWAYS)
+    days = Series.of(new, calendar).days
+    series = series.without_days(series.days - days).with_days_added(days)
+    originals = series.moved_meetings
+    return {meeting: originals.get(meeting) for meeting in series.meetings}
+
+
+def _edited_dates(
+    old: Requirements, listed: Meetings, other_parts: Times, calendar: TermCalendar, since: str
+) -> dict[Occurrence, Occurrence | None]:
+    """Like `_edited_series`, if either booking lists its dates."""
+    origin = Origin.from_stored(old.origin)
+    edits = MeetingEdits.between(origin.times, old, calendar, since) if origin else None
+    if origin is None or edits is None or edits.are_new_times(origin.times, old):
+        return dict.fromkeys(listed)
+    foreign = {meeting for meeting in edits.imported - listed if _is_during(meeting, other_parts, calendar)}
+    foreign |= {meeting for meeting, original in edits.originals.items() if original in foreign}
+    edits = replace(edits, imported=edits.imported - foreign, booked=edits.booked - foreign)
+    successors = edits.successors(listed)
+    originals = {meeting: successors.get(original) for meeting, original in edits.originals.items()}
+    return {meeting: originals.get(meeting) for meeting in edits.merge(listed)}
 
 
 def _is_during(meeting: Occurrence, times: Times, calendar: TermCalendar) -> bool:

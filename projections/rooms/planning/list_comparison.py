@@ -8,15 +8,19 @@ from typing import Final
 
 from projections.rooms.commands import Amendment
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
-from projections.rooms.domain.date_scope import is_term_over
-from projections.rooms.domain.origin import KEPT, KEPT_LATER, NOT_KEPT, Origin, short_digest, stated_times
+from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin, short_digest
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.comparison_results import Conflict as Conflict
 from projections.rooms.planning.comparison_results import RowComparison as RowComparison
 from projections.rooms.planning.cross_listed_rows import row_of_booking, without_members
+from projections.rooms.planning.ending_classes import EndingClasses
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_coverage import ListCoverage
+from projections.rooms.planning.meeting_edits import MeetingEdits
+from projections.rooms.planning.moved_meetings import MovedMeetings
 from projections.rooms.planning.regrouping import (
     Exchange,
     Section,
@@ -40,6 +44,7 @@ from projections.rooms.planning.term_bookings import (
     released_bookings,
     term_bookings,
 )
+from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.planning.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
 from projections.rooms.state.outcomes import DENIED
 from projections.rooms.state.term import Term
@@ -62,6 +67,8 @@ class ListComparison:
     - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
     - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
     - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
+    - `handovers`: as in `MovedMeetings`
+    - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
     """
 
     def __init__(
@@ -83,7 +90,7 @@ class ListComparison:
             corrects_rounding=replaces and not options.by_faculty,
             is_activated=state.directory.is_active,
         )
-        known = term_bookings(state, term, outcomes, requests, context.history._replace(withdrawn=()))
+        known = term_bookings(state, term, outcomes, requests, context.history._replace(withdrawn=()), options.since)
         withdrawn = {each for each in known if not each.is_active and each.outcome.seq in context.history.withdrawn}
         bookings = [booking for booking in known if booking not in withdrawn]
         exported = _compare_exported_rows(requests, state, context.exported) if context.exported else {}
@@ -95,15 +102,20 @@ class ListComparison:
         self._coverage = coverage = ListCoverage(requests, rows, context)
         rows = [row for row in rows if row.index not in exported]
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
+        self._has_weekly_rows = not all(is_short_event(row.origin.times) for row in rows)
+        joined = self._pair_ending_classes(rows, timed_bookings)
+        rows = [row for row in rows if row.index not in joined]
         self._pairing = RowPairing(
             rows,
             timed_bookings,
             options.list_name,
             merger.is_unchanged,
             merger.booking_matches_row,
-            merger.may_change,
+            self._may_change,
             lambda section: options.releases_missing and coverage.covers_section(section),
         )
+        for row in rows:
+            self._pairing.paired.update(filter(None, (row.booking, *row.former)))
         self._pairing.run()
         if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
             self._pairing.pair_misread_exams()
@@ -131,19 +143,62 @@ class ListComparison:
                 rows.append(row)
         self.exchanges: list[Exchange] = []
         self._group_replacements(rows, compared)
-        self.rows = [compared[index] for index in range(len(requests))]
-        self.remainders = [compared[row.index] for row in remainders]
+        self.missing: list[TermBooking] = []
+        self.unlisted: list[TermBooking] = []
+        self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
+        if unpaired:
+            self._classify_unpaired_bookings(unpaired, requests, state)
+        self.handovers = self._match_moved_meetings(rows, timed_bookings, compared)
+        self.meeting_edits = dict(self._find_meeting_edits(rows, compared))
         self.awaiting_rooms: dict[int, SupersededAllocation] = {}
         self.origin_updates: dict[int, Amendment] = {}
         # A sender who has only programs' keys can still send an unchanged list.
         for row in rows if context.is_operator and not self._is_term_over else ():
             if row.origin.rooms_kept and row.index < len(requests):
                 self._add_optional_changes(row, compared[row.index])
-        self.missing: list[TermBooking] = []
-        self.unlisted: list[TermBooking] = []
-        self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
-        if unpaired:
-            self._classify_unpaired_bookings(unpaired, requests, state)
+        for index, first in joined.items():
+            compared[index] = RowComparison(requests[index], first.booking, same_as=first.index)
+        self.rows = [compared[index] for index in range(len(requests))]
+        self.remainders = [compared[row.index] for row in remainders]
+
+    def _pair_ending_classes(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> dict[int, ListRow]:
+        """Pair the last rows of weekly classes, and return `EndingClasses.joined`."""
+        calendar = self._term.calendar
+        options = self._options
+        if calendar is None or options.replaces is False or not date_scope(calendar, options.since).is_default:
+            return {}
+        classes = EndingClasses(calendar, options.since)
+        classes.pair(
+            rows, [each for each in bookings if each.has_origin and each.origin.list_name == options.list_name]
+        )
+        return classes.joined
+
+    def _may_change(self, row: ListRow, booking: TermBooking) -> bool:
+        # In its last weeks, a list of classes must not take the bookings of a list of exams.
+        if row.origin.is_beside_classes and is_exam(booking.origin) and not self._has_weekly_rows:
+            return row.origin.times.hours == booking.origin.times.hours and self._merger.may_change(row, booking)
+        return self._merger.may_change(row, booking)
+
+    def _match_moved_meetings(
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], compared: dict[int, RowComparison]
+    ) -> dict[int, dict[Occurrence, int]]:
+        """Update the rows that state moved meetings, and return `MovedMeetings.handovers`."""
+        if self._term.calendar is None or self._options.replaces is False:
+            return {}
+        released = self.missing if self._options.releases_missing else ()
+        moved = MovedMeetings(self._term, self._options.since, bookings, compared, released)
+        compared.update({row.index: moved.match(row) for row in rows})
+        return moved.handovers
+
+    def _find_meeting_edits(
+        self, rows: Sequence[ListRow], compared: dict[int, RowComparison]
+    ) -> Iterator[tuple[int, MeetingEdits]]:
+        for row in rows:
+            comparison = compared[row.index]
+            if comparison.booking and comparison.amendment and comparison.amendment.dates:
+                edits = self._merger.meeting_edits(comparison.booking, row)
+                if edits and edits.removed:
+                    yield row.index, edits
 
     def _remove_missing_members(
         self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], first_index: int
@@ -226,13 +281,15 @@ class ListComparison:
         booking, room = comparison.booking, row.origin.room
         if booking is None or comparison.room_amendment or comparison.same_as is not None:
             return
+        if row.is_unpaired and not comparison.amendment:  # it only states a moved meeting of the booking
+            return
         if not (booking.is_active and self._pairing.is_from_this_list(booking) and self._comparer.may_amend(booking)):
             return
         origin = old = booking.origin
         if old.members and row.names == booking.names and sections_of(row) != sections_of(booking):
             origin = old._replace(members=row.origin.members)  # or the member's former faculty could remove it
         if old.has_kept_rooms:
-            is_entitled = room and room == old.room and old.rooms_kept != KEPT_LATER and not booking.is_moved_by_hand
+            is_entitled = room and room == old.room and booking.may_return_to_named_room
             # An amendment may take a booking out of its room.
             if is_entitled and (comparison.amendment or booking.rooms(self._term, self._options.since) != (room,)):
                 self.awaiting_rooms[row.index] = booking.as_superseded(self._term, self._options.since)
@@ -290,9 +347,7 @@ class ListComparison:
             return False
         if not outcome.fit.hours:
             return self._has_no_timed_rows
-        return self._coverage.covers_activity(booking.origin) and bool(
-            self._merger.meetings(stated_times(outcome.fit), booking)
-        )
+        return self._coverage.covers_activity(booking.origin) and self._merger.has_coming_meetings(booking)
 
 
 def _compare_exported_rows(

@@ -86,8 +86,8 @@ class ListCoverage:
 
     @cached_property
     def _is_class_list(self) -> bool | None:
-        """True for a list with weekly rows, False for a list of exams, and None if the rows do not show its kind."""
-        if any(not is_short_event(row.origin.times) for row in self._rows):
+        """True for a list of classes, False for a list of exams, and None if the rows do not show its kind."""
+        if any(row.origin.is_beside_classes or not is_short_event(row.origin.times) for row in self._rows):
             return True
         # Only a class list's short courses remain if its weekly rows are all unclear.
         for row in self._rows:

@@ -11,7 +11,7 @@ from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
@@ -20,6 +20,7 @@ from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import ListComparison, RowComparison
+from projections.rooms.planning.meeting_edits import booked_meetings, listed_meetings
 from projections.rooms.planning.preview_results import PreviewRow, UnlistedMember, UnpairedBooking
 from projections.rooms.planning.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.row_dates import limit_row_from_today
@@ -133,7 +134,7 @@ class RowPreparer:
             0,
             (),
             former=self._superseded_allocations(comparison.former),
-            is_released=booking.is_released,
+            is_released=booking.is_released and not self._is_finished_part(row, booking),
             original=original,
             is_amended=is_amended,
             has_other_features=self._has_other_features(row, booking),
@@ -144,6 +145,17 @@ class RowPreparer:
             postponed=comparison.postponed,
             has_other_room=has_other_room and booking.is_active,
         )
+
+    def _is_finished_part(self, row: ImportedRequest, booking: TermBooking) -> bool:
+        """Return whether a row's meetings took place in a booking before an import released it."""
+        calendar = self._term.calendar
+        if calendar is None or booking.outcome.seq not in self._withdrawn_seqs:
+            return False
+        past_days = {meeting.day for meeting in calendar.occurrences(booking.past_times(self._term))}
+        meetings = listed_meetings(stated_times(row.fit or ANY), calendar)
+        booked_days = {meeting.day for meeting in booked_meetings(booking.outcome.hours, calendar)}
+        own_days = booked_days.intersection(meeting.day for meeting in meetings)
+        return bool(own_days) and own_days <= past_days
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
         requirements, current = row.fit or ANY, booking.outcome.fit

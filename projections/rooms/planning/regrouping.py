@@ -25,6 +25,7 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
 from projections.rooms.domain.series import Series
 from projections.rooms.planning.list_row import ListRow, is_same_activity, room_kind
+from projections.rooms.planning.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import RowIds, is_renamed
 from projections.rooms.planning.term_bookings import TermBooking
@@ -239,7 +240,11 @@ def find_edits(rows: Sequence[ListRow], bookings: Sequence[TermBooking], term: T
     for booking in bookings:
         current = booking.outcome.fit
         has_other_room |= booking.is_moved_by_hand and len(booking.rooms(term, since)) > sum(booking.room_counts)
-        if (
+        if is_booked_by_date(current):
+            if edits := MeetingEdits.between(booking.origin.times, current, term.calendar, since):
+                has_cancelled |= bool(edits.removed)
+                has_moved |= bool(edits.added)
+        elif (
             booking.outcome.now is not None
             and current.hours
             and (calendar := week_numbering_calendar(current, term.calendar))

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Final
 
 from projections.rooms.commands import ACCEPTED, DENIED, CorrectPlacements, Result
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.carried_exceptions import corrections_for_exceptions
 from projections.rooms.planning.dry_run import DryRun
 from projections.rooms.planning.import_ids import derive_next_id
@@ -21,11 +23,23 @@ OTHER_PART_REFUSED: Final = "another part of the same change gets no room"
 class ReplacementTrial:
     """Try replacements on a dry run. A failed one is reversed, because a copy of the state would take too long.
 
-    The methods update `rows` in place. `refusals` has the latest refusal of each row, by index.
+    The methods update `rows` in place. `refusals` has the latest refusal of each row, by index. `handovers` are as
+    in `MovedMeetings`.
     """
 
-    def __init__(self, dry_run: DryRun, term: str, rows: list[PreviewRow], first_day: date | None) -> None:
+    def __init__(
+        self,
+        dry_run: DryRun,
+        term: str,
+        rows: list[PreviewRow],
+        first_day: date | None,
+        handovers: Mapping[int, Mapping[Occurrence, int]],
+    ) -> None:
         self._dry_run, self._term, self._rows, self._first_day = dry_run, term, rows, first_day
+        self._handed_over = defaultdict[int, set[Occurrence]](set)
+        for holders in handovers.values():
+            for meeting, index in holders.items():
+                self._handed_over[index].add(meeting)
         self.refusals: dict[int, Result] = {}
 
     def run(self, indexes: Sequence[int], *, may_release_first: bool) -> ReplacementStep | None:
@@ -82,11 +96,12 @@ class ReplacementTrial:
         former = [dry_run.booking(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
         siblings = [self._rows[other].wish for other in indexes if {*self._rows[other].wish.names} & {*row.wish.names}]
         section_times = union(Times.of((request.fit or ANY).hours) for request in siblings)
+        handed_over = {meeting for other in indexes for meeting in self._handed_over[other]}
         for old in former:
             shared = union(other.meetings for other in former if other is not old)
             new = dry_run.booking(*row.wish.key)
             proposed = corrections_for_exceptions(
-                old, new, self._first_day, section_times, shared, keeps_name=keeps_name
+                old, new, self._first_day, section_times, shared, keeps_name=keeps_name, handed_over=handed_over
             )
             corrections += [correction for correction in proposed if dry_run.apply(self._term, correction) is None]
         return tuple(corrections)

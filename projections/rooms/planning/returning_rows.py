@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 
 from projections.rooms.domain.name_matching import name_key
-from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.term_calendar import times_within_term
-from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.periods import Times, union
+from projections.rooms.planning.meeting_edits import listed_meetings
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.row_identity import Listed, RowIds, has_become_exam_or_course
 from projections.rooms.planning.term_bookings import ImportHistory, TermBooking
@@ -25,7 +24,7 @@ class ReleasedSections:
         for booking in bookings:
             # A booking that was undone or made by hand matters only if it has met.
             was_listed = booking.is_imported and booking.outcome.seq not in history.undone
-            if booking.outcome.fit.hours and (was_listed or self._past_times(booking)):
+            if booking.outcome.fit.hours and (was_listed or booking.past_times(term)):
                 for key in self._keys_of(booking):
                     self._bookings_by_key[key].append(booking)
 
@@ -35,10 +34,16 @@ class ReleasedSections:
         bookings = [booking for booking in candidates if self._is_same_activity(row, booking)]
         return sorted(bookings, key=lambda booking: booking.outcome.seq)
 
+    def last_holder(self, row: Listed, bookings: Sequence[TermBooking]) -> TermBooking:
+        """Return the latest of these bookings in which meetings of a row took place, or else the latest of all."""
+        times = Times.of(row.origin.times.times)
+        return next((each for each in reversed(bookings) if each.past_times(self._term).overlaps(times)), bookings[-1])
+
     def first_free_day(self, bookings: Iterable[TermBooking], today: date) -> date:
         """Return today, or tomorrow if one of these bookings kept a meeting of today."""
         assert self._term.calendar is not None
-        has_met_today = union(map(self._past_times, bookings)).overlaps(self._term.calendar.days(today, today))
+        past_times = union(booking.past_times(self._term) for booking in bookings)
+        has_met_today = past_times.overlaps(self._term.calendar.days(today, today))
         return today + timedelta(days=1) if has_met_today else today
 
     def _keys_of(self, item: Listed) -> Iterator[Hashable]:
@@ -53,14 +58,15 @@ class ReleasedSections:
             return False
         if is_short_event(new.times) == is_short_event(old.times) or new.times.hours == old.times.hours:
             return True
+        if self._has_taken_place(row, booking):  # such as a meeting that was moved by hand
+            return True
         return has_become_exam_or_course(
             row, booking, has_same_id=not self._row_ids.are_different_sections(row, booking)
         )
 
-    def _past_times(self, booking: TermBooking) -> Times:
-        faculty_id, transaction_id = booking.request.key
-        past = self._term.past.get((faculty_id, request_id_of(transaction_id)))
-        if past is None:
-            return NEVER
-        times = union(placement.times for placement in past.placements)
-        return times_within_term(self._term.calendar, times, past.is_weekly)
+    def _has_taken_place(self, row: Listed, booking: TermBooking) -> bool:
+        """Return whether a row states only past meetings of a booking."""
+        calendar = self._term.calendar
+        assert calendar is not None
+        meetings = listed_meetings(row.origin.times, calendar)
+        return bool(meetings) and meetings.issubset(calendar.occurrences(booking.past_times(self._term)))

@@ -14,6 +14,13 @@ from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.planning.meeting_edits import (
+    MeetingEdits,
+    amend_to_meetings,
+    booked_meetings,
+    is_booked_by_date,
+    times_after,
+)
 from projections.rooms.planning.row_dates import (
     is_short_event,
     limit_row_from_today,
@@ -88,13 +95,41 @@ class RowMerger:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
         if is_exam_of_short_course(row, booking) or is_exam_of_short_course(booking, row):
             return False
-        if not is_short_event(booking.origin.times) or self.meetings(stated_times(booking.outcome.fit), booking):
+        if is_in_exam_list(row) and booking.was_weekly and is_short_event(booking.origin.times):
+            return hours_overlap(row.origin.times.hours, booking.origin.times.hours)  # the class is in its last week
+        if not is_short_event(booking.origin.times) or self.has_coming_meetings(booking):
             return True
         is_extended = hours_overlap(row.origin.times.times, booking.origin.times.times)
         return is_extended or not self.meetings(row.origin.times, booking)
 
     def meetings(self, times: Requirements, booking: TermBooking) -> Times:
         return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._effective_from)
+
+    def has_coming_meetings(self, booking: TermBooking) -> bool:
+        """Return whether a booking's times go on, or one of its meetings was moved to a coming date."""
+        current = booking.outcome.fit
+        has_coming_date = any(day >= self._effective_from for day, _, _ in current.dates)
+        return has_coming_date or bool(self.meetings(stated_times(current), booking))
+
+    def meeting_edits(self, booking: TermBooking, row: ListRow | None = None) -> MeetingEdits | None:
+        """Return the edits of single meetings, if the booking or the row lists dates.
+
+        Otherwise the booking's series keeps them. None also means that the times as a whole were changed by hand.
+        """
+        current = booking.outcome.fit
+        imported = booking.origin.times
+        if not booking.has_origin:
+            return None
+        if is_booked_by_date(current):
+            edits = MeetingEdits.between(imported, current, self._term.calendar, self._effective_from)
+            return None if edits is None or edits.are_new_times(imported, current) else edits
+        if row is None or not row.origin.times.dates or self._differing_times(stated_times(current), imported, booking):
+            return None
+        return MeetingEdits.between(imported, current, self._term.calendar, self._effective_from)
+
+    def _regular_times(self, booking: TermBooking) -> Requirements:
+        """Return a booking's times as a row would state them, without the edits of single meetings."""
+        return booking.origin.times if self.meeting_edits(booking) else stated_times(booking.outcome.fit)
 
     def changed_fields(self, row: ListRow, booking: TermBooking) -> list[str]:
         """Return the fields in which a row differs from its last import."""
@@ -165,7 +200,7 @@ class RowMerger:
         if booking.outcome.now is None and not is_requested_by_hand:
             return set()
         current, imported = Origin.of(booking.outcome.fit), booking.origin
-        fields = set(self._differing_times(current.times, imported.times, booking))
+        fields = set(self._differing_times(self._regular_times(booking), imported.times, booking))
         if DATES in fields and not _is_series(current.times):
             fields.add(HOURS)
         if current.seats != imported.seats:
@@ -192,6 +227,11 @@ class RowMerger:
         differing = self._differing_fields(row, booking, Origin.of(booking.outcome.fit))
         if DATES in differing and not _is_series(stated_times(booking.outcome.fit)):
             differing.append(HOURS)
+        if edits := self.meeting_edits(booking, row):
+            differing = [field for field in differing if field not in (HOURS, DATES)]
+            listed = edits.meetings_of(self._row_times(row, booking, booking.origin.times))
+            if edits.merge(listed) != edits.booked:
+                differing += [HOURS, DATES]
         if ACCOUNTS in differing and not self._changes_instructors(row, booking, fields):
             differing.remove(ACCOUNTS)
         if row.names[0] != booking.displayed_name:
@@ -302,7 +342,22 @@ class RowMerger:
             amendment = amendment._replace(needs=needs)
         if HOURS not in fields and DATES not in fields:
             return amendment
-        times = self.merged_times(row, stated_times(current), fields, booking)
+        times = self.merged_times(row, self._regular_times(booking), fields, booking)
+        amendment = self._with_times(amendment, times, booking, fields)
+        edits = self.meeting_edits(booking, row)
+        if edits is None or not edits.meetings_of(times):
+            return amendment
+        # The row's own form is better if it gives the same meetings, because a series follows the term's dates.
+        merged = edits.merge(edits.meetings_of(times))
+        amended = times_after(amendment, current, self._term.calendar, self._effective_from)
+        if booked_meetings(amended, edits.calendar, edits.since) == merged:
+            return amendment
+        return amend_to_meetings(amendment, merged)
+
+    def _with_times(
+        self, amendment: Amendment, times: Requirements, booking: TermBooking, fields: Sequence[str]
+    ) -> Amendment:
+        current = booking.outcome.fit
         is_series = _is_series(times) and _is_series(stated_times(current))
         if is_series and DATES not in fields:
             return amendment._replace(hours=times.hours)
@@ -316,7 +371,7 @@ class RowMerger:
     def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
         """Return the requirements of a row's new request: its changed fields, and otherwise those of its booking."""
         requirements, current = row.request.fit or ANY, booking.outcome.fit
-        times = self.merged_times(row, stated_times(current), fields, booking)
+        times = self.merged_times(row, self._regular_times(booking), fields, booking)
         details = dict(current.details) | dict(_row_details(row, fields))
         merged = times._replace(
             seats=requirements.seats if SEATS in fields else current.seats,
@@ -345,7 +400,7 @@ class RowMerger:
         if SEATS in fields:
             yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
         if HOURS in fields or DATES in fields:
-            old = stated_times(current)
+            old = self._regular_times(booking)
             before, after = (
                 self._resolve_times(times, current) for times in (old, self.merged_times(row, old, fields, booking))
             )

@@ -170,12 +170,13 @@ class RowComparer:
         return self._overlapping_bookings(row, self._manual_bookings_of(row))
 
     def _overlapping_bookings(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
+        """A section's lab is another class than its lecture, unless they have the same hours."""
         meetings = self._merger.meetings
         return [
             booking
             for booking in bookings
             if is_short_event(booking.origin.times) == is_short_event(row.origin.times)
-            and room_kind(booking) == room_kind(row)
+            and (room_kind(booking) == room_kind(row) or booking.origin.times.hours == row.origin.times.hours)
             and meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))
         ]
 
@@ -215,7 +216,8 @@ class RowComparer:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
         corrected = merger.corrected_fields(booking)
-        if HOURS in corrected and is_short_event(row.origin.times):  # a short course gets its dates and hours together
+        # A short course or a list of dates gets its dates and hours together.
+        if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
             corrected.add(DATES)
         if merger.instructors.substitutes(booking.outcome.fit, booking.origin):  # they survive a handover
             corrected.discard(ACCOUNTS)
@@ -247,7 +249,8 @@ class RowComparer:
 
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
-        return self.may_amend(booking) and booking.origin.is_beside_classes and is_in_exam_list(row)
+        is_exam_beside_classes = booking.origin.is_beside_classes and not booking.was_weekly
+        return self.may_amend(booking) and is_exam_beside_classes and is_in_exam_list(row)
 
     def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
         """Compare a changed row when the user chose to add such rows as further requests."""
@@ -438,7 +441,7 @@ class RowComparer:
             return comparison._replace(first_day=first_day)
         if self._is_term_over:
             return self.report_conflict(row, Conflict.TERM_OVER, ())
-        return RowComparison(row.request, bookings[-1])
+        return RowComparison(row.request, sections.last_holder(row, bookings))
 
     def _check_permission(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's booking for its row, if the sender may not make it."""

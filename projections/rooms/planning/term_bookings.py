@@ -10,13 +10,15 @@ from typing import NamedTuple, TypeAlias
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import Hours, is_weekly
-from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.origin import KEPT_LATER, Origin
+from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
@@ -25,7 +27,20 @@ Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.outcomes_in`, which is too slow to repeat for a large term."""
 
 
-@added_fields("moved", "undone", later=[("continuable",), ("over_capacity",)])
+class RoomSources(NamedTuple):
+    """How a booking got its rooms, which are given by catalog position. It may have left some of them since.
+
+    `imported` are those from the latest import that gave it any. `is_outgrown` means that an import moved it out of
+    the room that its row still names, because that had too few seats.
+    """
+
+    imported: frozenset[int] = frozenset()
+    by_hand: frozenset[int] = frozenset()
+    by_closure: frozenset[int] = frozenset()
+    is_outgrown: bool = False
+
+
+@added_fields("moved", "undone", later=[("continuable",), ("over_capacity",), ("room_sources",)])
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -38,6 +53,7 @@ class ImportHistory(NamedTuple):
     - `undone`: the undo of an import withdrew or dismissed them, so they replace no earlier request
     - `continuable`: the id of each import that its list would continue if it were sent again, by the list's digest
     - `over_capacity`: the faculty id, transaction id and room of each booking that was knowingly given too few seats
+    - `room_sources`: how the corrected bookings got their rooms. For these, it takes precedence over `moved`
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -48,6 +64,7 @@ class ImportHistory(NamedTuple):
     undone: Collection[int] = frozenset()
     continuable: Mapping[str, str] = {}
     over_capacity: Collection[tuple[int, str, str]] = frozenset()
+    room_sources: Mapping[int, RoomSources] = {}
 
 
 class SupersededAllocation(NamedTuple):
@@ -66,6 +83,9 @@ class TermBooking:
 
     `names` and `origin` have the values of its row, or its current values if it was made by hand. `is_interrupted`
     means that it was denied, and that its import stopped after releasing a booking to make room for it.
+
+    `is_moved_by_hand` means that a coming meeting is in a room that someone chose. `is_displaced` means that a closure
+    or its own growth moved it, which is no edit, but stops its return to the room that its row names.
     """
 
     request: ImportedRequest
@@ -76,6 +96,7 @@ class TermBooking:
     has_origin: bool = False
     is_moved_by_hand: bool = False
     is_interrupted: bool = False
+    is_displaced: bool = False
 
     @property
     def displayed_name(self) -> str:
@@ -99,6 +120,19 @@ class TermBooking:
         """Whether its rooms were released, or all its meetings were cancelled."""
         return bool(self.outcome.released_seq) or self.outcome.fit.is_cancelled
 
+    @property
+    def was_weekly(self) -> bool:
+        """Whether it is a weekly class, or was one until its row came to have only a few weeks."""
+        if not is_short_event(self.origin.times):
+            return True
+        return self.origin.is_beside_classes and not is_short_event(self.request.fit or ANY)
+
+    @property
+    def may_return_to_named_room(self) -> bool:
+        """Whether an import may move it to its row's room, although the row has named that room before."""
+        follows_row = self.origin.has_kept_rooms and self.origin.rooms_kept != KEPT_LATER
+        return follows_row and not (self.is_moved_by_hand or self.is_displaced)
+
     def belongs_to(self, name: str, faculty_id: int) -> bool:
         """Return whether one of its names may be this faculty's. Only an origin records those of further names."""
         index, members = self.names.index(name), self.origin.members
@@ -108,16 +142,34 @@ class TermBooking:
 
     def rooms(self, term: Term, since: str) -> tuple[str, ...]:
         """Return its rooms, without those that it had only for meetings before `since`."""
+        return self.rooms_during(term, date_scope(term.calendar, since).times)
+
+    def rooms_during(self, term: Term, times: Times) -> tuple[str, ...]:
+        """Return its rooms at these times, or all its rooms if it does not meet then."""
+        return term.catalog.names(self._positions(term, times))
+
+    def set_room_sources(self, sources: RoomSources, term: Term, since: str) -> None:
+        positions = self._positions(term, date_scope(term.calendar, since).times)
+        self.is_moved_by_hand = not sources.by_hand.isdisjoint(positions)
+        self.is_displaced = sources.is_outgrown or not sources.by_closure.isdisjoint(positions)
+
+    def _positions(self, term: Term, scope: Times) -> tuple[int, ...]:
         if not self.is_active:
             return ()
         positions = self.outcome.positions
         if split := term.split.get((self.request.faculty_id, request_id_of(self.request.transaction_id))):
-            remaining = times_within_term(
-                term.calendar, date_scope(term.calendar, since).times, is_weekly(self.outcome.hours)
-            )
+            remaining = times_within_term(term.calendar, scope, is_weekly(self.outcome.hours))
             past_rooms = {room for room, times, _ in split.placements if not times.overlaps(remaining)}
             positions = tuple(room for room in positions if room not in past_rooms) or positions
-        return term.catalog.names(positions)
+        return positions
+
+    def past_times(self, term: Term) -> Times:
+        """Return the meetings that keep their rooms although it was released."""
+        past = term.past.get((self.request.faculty_id, request_id_of(self.request.transaction_id)))
+        if past is None:
+            return NEVER
+        times = union(placement.times for placement in past.placements)
+        return times_within_term(term.calendar, times, past.is_weekly)
 
     def as_superseded(self, term: Term, since: str) -> SupersededAllocation:
         faculty_id, transaction_id = self.request.key
@@ -126,7 +178,12 @@ class TermBooking:
 
 
 def term_bookings(
-    state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
+    state: WriteModel,
+    term: Term,
+    outcomes: Outcomes,
+    rows: Sequence[ImportedRequest],
+    history: ImportHistory,
+    since: str = "",
 ) -> list[TermBooking]:
     """Return the active bookings and the imported requests that were denied or released by hand, oldest first."""
     bookings = _build_bookings(state, term, outcomes, rows, history)
@@ -142,6 +199,9 @@ def term_bookings(
         for booking in bookings
         if booking.is_active or (booking.is_imported and booking.outcome.seq not in replaced)
     ]
+    for booking in bookings:
+        if booking.has_origin and booking.outcome.seq in history.room_sources:
+            booking.set_room_sources(history.room_sources[booking.outcome.seq], term, since)
     return sorted(bookings, key=lambda booking: booking.outcome.seq)
 
 

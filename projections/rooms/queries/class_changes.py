@@ -133,7 +133,7 @@ def _additions_to_known_sections(
         renamed = (booking for booking in history.revised_bookings(term) if booking.requirements.name)
         for booking in chain(renamed, history.bookings_with_names(term, names, after=0)):
             for key in () if booking.row in own_rows else section_keys_by_kind(booking):
-                if key not in first_bookings and booking.at(steps[0].seq).requirements.instructors:
+                if key not in first_bookings and _had_instructors(booking, steps[0].seq):
                     first_bookings[key] = booking
     additions = []
     for step in steps:
@@ -144,6 +144,12 @@ def _additions_to_known_sections(
         if known and (step.after.requirements.group or not is_parallel):
             additions.append(step)
     return additions
+
+
+def _had_instructors(booking: Booking, seq: int) -> bool:
+    """Earlier versions count too, because the same import may just have removed the booking's instructors."""
+    seqs = (booking.number, *booking.at(seq).revision_seqs)
+    return any(booking.at(each).requirements.instructors for each in seqs)
 
 
 def _compare_class(

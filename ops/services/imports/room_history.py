@@ -1,0 +1,102 @@
+"""Internal: find out from the history why an imported booking has its rooms."""
+
+from __future__ import annotations
+
+from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED
+from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.history.booking import Booking, BookingStep
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.term_bookings import RoomSources
+
+
+def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSources]:
+    """Return the sources of each corrected booking's rooms, by the event that confirmed it."""
+    closure_seqs = {change.seq for change in history.terms[term].closure_changes}
+    sources: dict[int, RoomSources] = {}
+    for booking in sorted(history.revised_bookings(term), key=lambda each: each.number):
+        own = _trace_rooms(booking, closure_seqs)
+        # A replacement returns to the room of its predecessor, which someone may have chosen by hand.
+        for former in booking.replaced_bookings:
+            if former.answered_seq in sources and _named_room(former) == _named_room(booking):
+                inherited = sources[former.answered_seq].by_hand - {_named_room(booking)}
+                own = own._replace(by_hand=own.by_hand | inherited)
+        sources[booking.answered_seq] = own
+    return sources
+
+
+def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
+    sources = RoomSources(imported=frozenset(room for room, _, _ in booking.at(booking.number).placements))
+    undoable: list[tuple[BookingStep, RoomSources]] = []
+    for step in map(booking.step_at, booking.revision_seqs):
+        if step.before.placements == step.after.placements and _named_room(step.before) == _named_room(step.after):
+            continue
+        is_closure = step.seq in closure_seqs
+        if undoable and not is_closure and _reverses(step, undoable[-1][0]):
+            _, sources = undoable.pop()
+            continue
+        undoable.append((step, sources))
+        if _is_by_import(step):
+            sources = _after_import(sources, step)
+        elif is_closure:
+            sources = _after_closure(sources, step)
+        else:
+            sources = sources._replace(by_hand=sources.by_hand | (_destinations(step) - sources.imported))
+    return sources
+
+
+def _reverses(step: BookingStep, earlier: BookingStep) -> bool:
+    """Return whether a step undoes an earlier one. Moving a class back by hand after an import is a new choice."""
+    may_undo = step.reason == IMPORT_UNDONE if _is_by_import(earlier) else not _is_by_import(step)
+    has_same_rooms = _coming_times(step.after, step) == _coming_times(earlier.before, step)
+    return may_undo and has_same_rooms and _named_room(step.after) == _named_room(earlier.before)
+
+
+def _after_import(sources: RoomSources, step: BookingStep) -> RoomSources:
+    old_rooms = frozenset(_coming_times(step.before, step))
+    rooms = frozenset(_coming_times(step.after, step))
+    given = rooms - old_rooms
+    named_room = _named_room(step.after)
+    is_outgrown = sources.is_outgrown
+    if named_room != _named_room(step.before) or named_room in given:
+        given |= rooms & {named_room}  # a row that names the room of a move by hand ends that edit
+        is_outgrown = False
+    elif named_room is not None and named_room in old_rooms:
+        seats = step.after.term.catalog_at(step.seq).rooms[named_room].seats
+        is_outgrown = 0 < seats < step.after.requirements.seats
+    imported = given | (sources.imported & rooms) if given else sources.imported
+    return RoomSources(imported, sources.by_hand - given, sources.by_closure - given, is_outgrown)
+
+
+def _after_closure(sources: RoomSources, step: BookingStep) -> RoomSources:
+    rooms = _destinations(step) - sources.imported
+    # A reopening returns meetings to the room that they had, however they got it.
+    rooms -= step.after.term.closures_at(step.seq - 1).keys() & sources.by_hand
+    # A move by hand whose meetings are over does not explain why the class is in that room again.
+    entered = rooms.difference(_coming_times(step.before, step))
+    return sources._replace(by_hand=sources.by_hand - entered, by_closure=sources.by_closure | rooms)
+
+
+def _destinations(step: BookingStep) -> frozenset[int]:
+    """Return the rooms that are new to a booking, or that took over meetings from its other rooms."""
+    old = {room: times for room, times, _ in step.before.placements}
+    placed = union(old.values())
+    return frozenset(
+        room for room, times, _ in step.after.placements if room not in old or placed.overlaps(times - old[room])
+    )
+
+
+def _coming_times(booking: Booking, step: BookingStep) -> dict[int, Times]:
+    """Return a booking's times in each room, from the day of `step` on."""
+    calendar = step.after.calendar
+    coming = ALWAYS if calendar is None else calendar.days(booking.history.moment(step.seq).day)
+    return {room: times & coming for room, times, _ in booking.placements if times.overlaps(coming)}
+
+
+def _named_room(booking: Booking) -> int | None:
+    name = dict(booking.requirements.origin).get("room")  # parsing the whole origin is slow
+    ids = booking.term.catalog.ids
+    return ids.index(name) if name and name in ids else booking.term.former.get(name or "")
+
+
+def _is_by_import(step: BookingStep) -> bool:
+    return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST)

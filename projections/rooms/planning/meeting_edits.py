@@ -1,0 +1,189 @@
+"""Internal: merge a row's dates with the single meetings that were cancelled or moved by hand.
+
+A weekly booking stores such edits as exceptions, which `Series` keeps when its times change. A list of dates has no
+exceptions, so its edits are the difference between its meetings and those of its last import. They follow the same
+rules: a cancellation follows its meeting to new hours, and a moved meeting stays unless the row drops its week or has
+another meeting at that time.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from typing import TypeAlias
+
+from projections.rooms.commands import Amendment
+from projections.rooms.decisions.amendments import apply_amendment
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import Hours, is_weekly
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
+from projections.rooms.domain.series_requirements import with_series, without_dates
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar
+from projections.rooms.planning.row_dates import is_short_event
+
+Meetings: TypeAlias = frozenset[Occurrence]
+
+
+@dataclass(frozen=True, slots=True)
+class MeetingEdits:
+    """A booking's meetings from `since` on, as they were `imported` and as they are `booked` now."""
+
+    calendar: TermCalendar
+    since: str
+    imported: Meetings
+    booked: Meetings
+
+    @staticmethod
+    def between(
+        imported: Requirements, current: Requirements, term_calendar: TermCalendar | None, since: str
+    ) -> MeetingEdits | None:
+        """Compare the times of a booking's last import with its requirements. Return None if they have no dates."""
+        calendar = week_numbering_calendar(current, term_calendar)
+        if calendar is None or not (current.hours and imported.hours):
+            return None
+        since = str(date_scope(term_calendar, since).first or "")
+        listed = listed_meetings(imported, calendar, since)
+        return MeetingEdits(calendar, since, listed, booked_meetings(current.times, calendar, since))
+
+    @property
+    def removed(self) -> Meetings:
+        """The meetings that were cancelled, or moved to another time."""
+        return self.imported - self.booked
+
+    @property
+    def added(self) -> Meetings:
+        return self.booked - self.imported
+
+    @property
+    def originals(self) -> dict[Occurrence, Occurrence]:
+        """The removed meeting that each added one most likely replaces."""
+        pairs = self._pair_within_weeks(self.added, self.removed)
+        return pairs | pair_meetings(self.added.difference(pairs), self.removed.difference(pairs.values()))
+
+    def are_new_times(self, imported: Requirements, current: Requirements) -> bool:
+        """Return whether the booking as a whole got other times, as opposed to some of its meetings."""
+        if not (self.added and self.removed):
+            return False
+        if is_short_event(imported) and is_short_event(current):  # an exam that was moved
+            return True
+        # New weekly hours recur until the end, and the hours that they replace do not come back.
+        kept = _last_meetings(self.imported & self.booked)
+        recurring = _recurring_hours(self.added)
+        ended = []
+        for actual, original in self.originals.items():
+            if _weekly_hours(actual) in recurring and kept.get(_weekly_hours(original), original) <= original:
+                ended.append(original)
+        return bool(_recurring_hours(ended))
+
+    def merge(self, listed: Meetings) -> Meetings:
+        """Return the meetings that a row lists, with these edits."""
+        regular = listed.difference(self.successors(listed).values())
+        dropped_weeks = self._by_week(self.imported).keys() - self._by_week(listed).keys()
+        moved = set()
+        for meeting in self.added:
+            is_overlapped = any(_overlap(meeting, other) for other in regular)
+            if not is_overlapped and self.calendar.week_of(meeting.day) not in dropped_weeks:
+                moved.add(meeting)
+        return regular | moved
+
+    def successors(self, listed: Meetings) -> dict[Occurrence, Occurrence]:
+        """Return the listed meeting that stands for each removed one, if there is one."""
+        successors = {meeting: meeting for meeting in self.removed & listed}
+        last_meetings = _last_meetings(listed)
+        recurring = _recurring_hours(listed)
+        for old, new in self._pair_within_weeks(self.imported - listed, listed - self.imported).items():
+            if old not in self.removed or new in self.added:
+                continue
+            # A meeting on another day makes up for the cancelled one, unless the whole class changes its weekday.
+            has_new_weekday = _weekly_hours(new) in recurring and last_meetings.get(_weekly_hours(old), old) <= old
+            if new.day == old.day or has_new_weekday:
+                successors[old] = new
+        return successors
+
+    def with_cancelled_dates(self, merged: Requirements, listed: Meetings) -> Requirements:
+        """Record in a booking that got the merged dates which ones are cancelled, so that they can be restored."""
+        moved = set(self.originals.values())
+        cancelled = {new for old, new in self.successors(listed).items() if old not in moved}
+        series = Series.of(merged, self.calendar)
+        dates = (series.cancelled_dates - self.removed) | cancelled
+        return (
+            merged if dates == series.cancelled_dates else with_series(merged, replace(series, cancelled_dates=dates))
+        )
+
+    def meetings_of(self, times: Requirements) -> Meetings:
+        return listed_meetings(times, self.calendar, self.since)
+
+    def _pair_within_weeks(self, old: Meetings, new: Meetings) -> dict[Occurrence, Occurrence]:
+        new_by_week = self._by_week(new)
+        pairs: dict[Occurrence, Occurrence] = {}
+        for week, meetings in self._by_week(old).items():
+            pairs |= pair_meetings(meetings, new_by_week.get(week, ()))
+        return pairs
+
+    def _by_week(self, meetings: Meetings) -> dict[int, list[Occurrence]]:
+        weeks = defaultdict(list)
+        for meeting in meetings:
+            weeks[self.calendar.week_of(meeting.day)].append(meeting)
+        return weeks
+
+
+def is_booked_by_date(current: Requirements) -> bool:
+    """Return whether a booking lists its meetings. A series that gets dates during the term ends before them."""
+    if not current.dates:
+        return False
+    return not is_weekly(current.times) or "" < current.last < current.dates[-1][0]
+
+
+@lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
+def booked_meetings(times: Hours, calendar: TermCalendar, since: str = "") -> Meetings:
+    meetings = DatedTimes(Times.of(times), times, calendar).occurrences()
+    return frozenset(meeting for meeting in meetings if str(meeting.day) >= since)
+
+
+def listed_meetings(times: Requirements, calendar: TermCalendar, since: str = "") -> Meetings:
+    """Return the meetings that a row's times mean, or none if they are invalid."""
+    with suppress(InvalidDates):
+        return booked_meetings(resolve_dates(times, calendar).times, calendar, since)
+    return frozenset()
+
+
+def times_after(amendment: Amendment, current: Requirements, calendar: TermCalendar | None, since: str) -> Hours:
+    """Return a booking's times after an import's amendment. An invalid one changes nothing."""
+    scope = date_scope(calendar, since).for_request(current, calendar)
+    with suppress(InvalidDates):
+        return apply_amendment(current, amendment, scope, calendar).times
+    return current.times
+
+
+def amend_to_meetings(amendment: Amendment, meetings: Meetings) -> Amendment:
+    """Make an amendment give its booking exactly these coming meetings."""
+    amendment = amendment._replace(hours=None, weeks=None, first=None, last=None, skips_breaks=None)
+    return amendment._replace(dates=tuple(map(dated_span_of, sorted(meetings))) or None, cancels=not meetings)
+
+
+def with_meetings(requirements: Requirements, meetings: Meetings, calendar: TermCalendar) -> Requirements:
+    dates = tuple(map(dated_span_of, meetings))
+    return resolve_dates(without_dates(requirements)._replace(dates=dates), calendar)
+
+
+def _overlap(one: Occurrence, other: Occurrence) -> bool:
+    return one.day == other.day and one.start < other.end and other.start < one.end
+
+
+def _weekly_hours(meeting: Occurrence) -> tuple[int, int, int]:
+    return meeting.day.weekday(), meeting.start, meeting.end
+
+
+def _recurring_hours(meetings: Iterable[Occurrence]) -> set[tuple[int, int, int]]:
+    return {hours for hours, count in Counter(map(_weekly_hours, meetings)).items() if count > 1}
+
+
+def _last_meetings(meetings: Meetings) -> dict[tuple[int, int, int], Occurrence]:
+    return {_weekly_hours(meeting): meeting for meeting in sorted(meetings)}
