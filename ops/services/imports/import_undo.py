@@ -11,7 +11,7 @@ from es.replication.fold import Fold
 from nodes.config import today
 from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
 from nodes.rooms.wire.schema import ReinstateRequest, ReleaseRequest, Res
-from ops.text.reasons import IMPORT_UNDONE
+from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, RELEASED, CorrectPlacements, Reinstate, Release, Result
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.periods import Times
@@ -33,6 +33,8 @@ class UndoStep(NamedTuple):
         """Return the message. `read_seq` is the position at which the import's changes were read."""
         command, attribution = self.command, Attribution(undone_import_id=import_id)
         if isinstance(command, CorrectPlacements):
+            if command.reason == ROW_MISSING:  # it repeats a dismissal, which must not mark the request as undone
+                return correction_request(command)
             return correction_request(command._replace(attribution=attribution, read_seq=read_seq))
         fields = command.transaction_id, command.faculty_id, command.reason
         if isinstance(command, Reinstate):
@@ -77,17 +79,32 @@ def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
     start = DryRun(machine, state.seq, today.wall_clock_us(), {})
-    changes, reopened = list[ImportChange](), list[ImportChange]()
+    changes: list[ImportChange] = []
+    denials: list[ImportChange] = []
     for change in imported.changes:
         is_denial = change.action == UndoAction.REINSTATE and not change.released_seq
-        (reopened if is_denial else changes).append(change)
+        (denials if is_denial else changes).append(change)
     while True:
         plan = _UndoAttempt(start.copy(), imported.term, actors).run(changes)
         # A section must end up with either its old or its new booking. Keeping one may block further rooms.
         obstacles = _find_half_undone_replacements(plan)
         if not obstacles:
-            return plan._replace(reopened=reopened)
+            return _with_denials(plan, denials, imported.term, actors)
         changes = [change._replace(obstacle=obstacles.get(_key_of(change), change.obstacle)) for change in changes]
+
+
+def _with_denials(plan: UndoPlan, denials: Sequence[ImportChange], term: str, actors: Mapping[int, str]) -> UndoPlan:
+    """Add the denials that the import dismissed. Any undo reopens them all, so blocked ones are dismissed again."""
+    plan = plan._replace(reopened=[change for change in denials if change.obstacle is None])
+    blocked = [change for change in denials if change.obstacle is not None]
+    if not plan.has_changes:
+        return plan._replace(skipped_changes=[*plan.skipped_changes, *blocked])
+    steps = list(plan.steps)
+    for change in blocked:
+        key = change.faculty_id, change.transaction_id
+        command = CorrectPlacements(str(uuid4()), term, actors[change.faculty_id], ROW_MISSING, dismisses=(key,))
+        steps.append(UndoStep(command, [change]))
+    return plan._replace(steps=steps)
 
 
 def _key_of(change: ImportChange) -> tuple[UndoAction, int]:

@@ -60,10 +60,15 @@ class ChangedClasses:
         self._history, self._last_seq = history, last_seq
         self._steps: list[BookingStep] = []
         self._imported_steps: list[BookingStep] = []  # those of new bookings with instructors
+        self._first_accounts: list[BookingStep] = []
         self._rows: dict[int, set[int]] = {}  # the bookings of a class share one set
         self._first_ended: dict[str, dict[Hashable, Booking]] = {}  # by term and section
 
     def add(self, step: BookingStep) -> None:
+        if _adds_first_accounts(step):
+            self._first_accounts.append(step)
+            if not is_shown_to_instructors(self._history, step):
+                return
         booking, event_type = step.after, self._history.event_type(step.seq)
         related = [] if event_type == "Corrected" and booking.confirmed_seq else self._related(booking)
         earlier = (each for each in related if each.row < booking.row and not _was_made_with(each, step))
@@ -76,6 +81,7 @@ class ChangedClasses:
     def compare(self) -> Iterator[ClassChange]:
         history, now = self._history, self._history.moment(self._last_seq)
         additions = _additions_to_known_sections(history, self._imported_steps, self._last_seq)
+        additions += _first_accounts_in_known_sections(history, self._first_accounts)
         for step in additions:
             self._join([step.after])
         self._steps = sorted(dict.fromkeys((*self._steps, *additions)), key=lambda step: step.seq)
@@ -146,6 +152,30 @@ def _additions_to_known_sections(
     return additions
 
 
+def _first_accounts_in_known_sections(history: RequestHistory, steps: Sequence[BookingStep]) -> list[BookingStep]:
+    """Return the steps that give instructors to a part of a section whose other parts had some before that import."""
+    imports_by_section = defaultdict[Hashable, set[str | None]](set)
+    own_rows = {step.after.row for step in steps}
+    for term in {step.after.term.name for step in steps}:
+        names = (name for step in steps for name in step.after.registered_names)
+        for booking in history.bookings_with_names(term, names, after=0):
+            # Without a section, a booking may be another class that only shares the course's name.
+            if booking.row in own_rows or not booking.requirements.group:
+                continue
+            earlier = [each for each in booking.at(steps[0].seq).timeline() if each.after.requirements.instructors]
+            for key in section_keys_by_kind(booking) if earlier else ():
+                imports_by_section[key].add(earlier[0].import_id)
+    known = []
+    for step in steps:
+        if any(imports_by_section[key] - {step.import_id} for key in section_keys_by_kind(step.after)):
+            known.append(step)
+    return known
+
+
+def _adds_first_accounts(step: BookingStep) -> bool:
+    return bool(step.import_id and step.after.requirements.instructors and not step.before.requirements.instructors)
+
+
 def _had_instructors(booking: Booking, seq: int) -> bool:
     """Earlier versions count too, because the same import may just have removed the booking's instructors."""
     seqs = (booking.number, *booking.at(seq).revision_seqs)
@@ -179,18 +209,22 @@ def _compare_class(
             changes[account].append(BookingStep(_view(old, account, old_rows), _view(new, account, new_rows)))
     for account, own_changes in changes.items():
         if others := [step for step in causes if owner_of(step.person or "") != account]:
-            comparison = _Comparison(history, account, others, now, replaced_rows)
+            comparison = _Comparison(history, account, others, now, replaced_rows, added_rows)
             yield from comparison.run(own_changes, old_rows - new_rows, new_rows - old_rows)
 
 
 class _Comparison(NamedTuple):
-    """Compare one instructor's coming meetings in one class. `replaced_rows` go on in other bookings."""
+    """Compare one instructor's coming meetings in one class. `replaced_rows` go on in other bookings.
+
+    `added_rows` are further parts of a section that already had instructors.
+    """
 
     history: RequestHistory
     account: str
     causes: list[BookingStep]
     now: Moment
     replaced_rows: set[int]
+    added_rows: set[int]
 
     def run(self, changes: Sequence[BookingStep], ended_rows: set[int], new_rows: set[int]) -> Iterator[ClassChange]:
         account, causes = self.account, self.causes
@@ -216,7 +250,9 @@ class _Comparison(NamedTuple):
                 yield self._with_handover(BookingStep(before.at(own[0].seq - 1), after), own)
 
     def _with_handover(self, change: BookingStep, causes: list[BookingStep]) -> ClassChange:
-        if not any(_is_handover(self.history, step) for step in causes):
+        # A list that gains a column of accounts tells its lecturers nothing new.
+        news = [step for step in causes if step.after.row in self.added_rows or not _adds_first_accounts(step)]
+        if not any(_is_handover(self.history, step) for step in news):
             return ClassChange(self.account, change, causes)
         before, after = change
         state = Booking.to_state(after)  # with the meetings of all instructors
@@ -267,7 +303,6 @@ def _was_made_with(booking: Booking, step: BookingStep) -> bool:
 def _is_handover(history: RequestHistory, step: BookingStep) -> bool:
     """Return whether some meetings of a published term get other instructors."""
     old, new = step.before.requirements, step.after.requirements
-    # A list that gains a column of accounts tells its lecturers nothing new.
-    if not history.is_published(step.after.term.name, step.seq) or (step.import_id and not old.instructors):
+    if not history.is_published(step.after.term.name, step.seq):
         return False
     return bool(handed_over_meetings(old, new, step.after.calendar))

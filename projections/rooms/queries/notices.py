@@ -124,9 +124,16 @@ def addressed_steps(history: RequestHistory, seq: int) -> Iterator[tuple[str, Bo
         is_new_request = event_type == "Reserved" and booking.is_pending_request
         # The range must begin before a replacement gets its temporary room.
         is_new_part = event_type == "Confirmed" and history.concerns_replacement(seq) and step.import_id
-        is_by_others = is_change and booking.confirmed_seq and (is_operator(step.actor) or is_by_instructor(step))
+        is_by_others = is_change and booking.confirmed_seq and _is_news_to_faculty(step)
         if is_new_request or is_new_part or is_by_others:
             yield f"{FACULTY_PREFIX}{booking.faculty_id}", step
+
+
+def _is_news_to_faculty(step: BookingStep) -> bool:
+    if is_operator(step.actor) or is_by_instructor(step):
+        return True
+    # A faculty that approved a request expects its meetings. It never heard of one that was granted at once.
+    return step.role == REQUESTER_ROLE and not step.after.was_granted_at_once and bool(step.effect().removed)
 
 
 def is_by_instructor(step: BookingStep) -> bool:

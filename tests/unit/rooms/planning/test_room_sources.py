@@ -67,7 +67,7 @@ def test_move_by_hand_outlasts_a_closure_and_an_undone_import(office):
     send_art(office, "Small")
     change_room(office, "move", "Small", "Medium")
     change_room(office, "close", "Medium", "--move")
-    change_room(office, "reopen", "Medium")
+    change_room(office, "reopen", "Medium", "--return")
     assert send_art(office, "Large") == ["conflicting"]
     office.send(ranged("Art", "Mo 8-10", room="Large"), KEEP, "--replace")
     office.run("undo-import", "--yes")
