@@ -1,4 +1,7 @@
-"""A list of courses or exams as plain data, and what its rows ask for, without the importer's arithmetic."""
+"""A list of courses or exams as plain data, and what its rows ask for, without the importer's arithmetic.
+
+The cell `Dates` has single dates and ranges, as in `2035-09-03..2035-09-24 2035-10-08`. Each is a line of the file.
+"""
 
 from __future__ import annotations
 
@@ -13,11 +16,13 @@ from tests.laws.campus import FIRST_DAY
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, section_of
 
 WEEKDAYS, WEEK_COUNT = ("Mo", "Tu", "We", "Th", "Fr"), 6
+RANGE, SINGLE_DATES, MIXED = "a range", "single dates", "a range and single dates"
 ASPECTS_OF_COLUMN = {
     "Hours": (TIME, ROOM, PEOPLE, SIZE), "Weeks": (TIME, ROOM, PEOPLE, SIZE), "Date": (TIME, ROOM, PEOPLE, SIZE),
     "Students": (SIZE, ROOM), "accounts": (PEOPLE,), "Instructor": (DETAILS,), "Course": (DETAILS,),
     "Title": (DETAILS,), "Room": (ROOM,), "Needs": (ROOM,), "Labs": (ROOM,), "Faculty": (ROOM,),
     "Taught with": (ROOM, SIZE, DETAILS, PEOPLE), "Section": (), "CRN": (), "Status": (),
+    "Dates": (TIME, ROOM, PEOPLE, SIZE),
 }  # fmt: skip
 
 
@@ -34,7 +39,41 @@ def times_of(hours, weeks=""):
 
 
 def times_of_row(row):
-    return times_of(f"{row.get('Date', '')} {row['Hours']}", row.get("Weeks", ""))
+    times = times_of(f"{row.get('Date', '')} {row['Hours']}", row.get("Weeks", ""))
+    if not row.get("Dates"):
+        return times
+    ranges = [text.split("..") for text in row["Dates"].split()]
+    return {time for time in times for ends in ranges if ends[0] <= str(time[0]) <= ends[-1]}
+
+
+def with_dates(row, spelling, omitted_days=(), first_day=date.min):
+    """Return a weekly row with dates instead of weeks, from `first_day` on. A range cannot omit days."""
+    days = sorted(day for day, _, _ in times_of_row(row) if day >= first_day)
+    range_length = {RANGE: len(days), SINGLE_DATES: 0, MIXED: len(days) * 2 // 3}[spelling]
+    texts = [f"{days[0]}..{days[range_length - 1]}"] if range_length else []
+    texts += [str(day) for day in days[range_length:] if day not in omitted_days]
+    return row | {"Weeks": "", "Dates": " ".join(texts)}
+
+
+def lines_of_row(row):
+    """Return a row for each of a row's ranges and single dates."""
+    lines = []
+    for text in row.get("Dates", "").split():
+        hours = row["Hours"]
+        if ".." not in text:
+            hours = f"{WEEKDAYS[date.fromisoformat(text).weekday()]} {hours.split()[-1]}"
+        lines.append(row | {"Dates": text, "Hours": hours})
+    return lines or [row]
+
+
+def times_in_breaks(rows, holidays):
+    """Return the meetings of the dated lines that lie wholly in breaks, and so ask for those days."""
+    lines = [line for row in rows if row.get("Dates") for line in lines_of_row(row)]
+    found = set()
+    for times in map(times_of_row, lines):
+        if all(day in holidays for day, _, _ in times):
+            found |= times
+    return found
 
 
 def is_short(row):
@@ -63,11 +102,15 @@ class CourseList(NamedTuple):
         return "exams" if "Date" in self.columns else "classes"
 
     @property
+    def lines(self):
+        return [line for row in self.rows for line in lines_of_row(row)] if "Dates" in self.columns else self.rows
+
+    @property
     def text(self):
         text = StringIO()
         writer = csv.DictWriter(text, self.columns, extrasaction="ignore", lineterminator="\n")
         writer.writeheader()
-        writer.writerows(self.rows)
+        writer.writerows(self.lines)
         return text.getvalue()
 
     @property
@@ -88,7 +131,7 @@ class CourseList(NamedTuple):
     def conflicts_in(self, outcome):
         """Return the reason for each conflict that an import of this list reports, by section."""
         conflicts = (result for result in outcome.rows if result["change"] == "conflicting")
-        return {section_of_row(self.rows[result["line"] - 2]): result.get("reason") for result in conflicts}
+        return {section_of_row(self.lines[result["line"] - 2]): result.get("reason") for result in conflicts}
 
     def possible_partners(self, section):
         """Return the listed sections that could be cross-listed with this one, including itself."""
@@ -99,12 +142,20 @@ class CourseList(NamedTuple):
         return {section} | {name for name in self.sections if links[name] & links[section]}
 
 
-def changed_aspects(old_rows, new_rows):
+def changed_aspects(old_rows, new_rows, today):
     """Return the aspects that a section's changed cells name. A column that is left out names none."""
     aspects = set()
     for column in new_rows[0]:
-        # A value belongs to the meetings of its row.
-        old, new = (sorted((row["Hours"], str(row.get(column))) for row in rows) for rows in (old_rows, new_rows))
-        if old != new:
+        if _values_of(old_rows, column, today) != _values_of(new_rows, column, today):
             aspects.update(ASPECTS_OF_COLUMN[column])
     return aspects
+
+
+def _values_of(rows, column, today):
+    """A value belongs to the meetings of its row. Omitting the dates that are over is no change."""
+    if column == "Dates":
+        lines = [line for row in rows if row.get("Dates") for line in lines_of_row(row)]
+        return sorted(
+            (time, ".." in line["Dates"]) for line in lines for time in times_of_row(line) if time[0] >= today
+        )
+    return sorted((row["Hours"], str(row.get(column))) for row in rows)

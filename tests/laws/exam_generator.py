@@ -18,6 +18,7 @@ class ExamGenerator(Generator):
     def __init__(self, seed):
         super().__init__(seed)
         self.weights, self.courses = WEIGHTS, ("Art", "Biology", "Civics")
+        self.features = set()
 
     def _list(self, story):
         self.options = self._some(("--spread", "--release-missing"), 0.7) + self._some(("--move", "--again"), 0.2)

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import inspect
 from copy import deepcopy
-from datetime import datetime, time, timedelta
+from datetime import date, datetime, time, timedelta
 from random import Random
 
 from tests.laws.campus import FIRST_DAY, LAST_DAY, SEATS
-from tests.laws.course_list import section_of_row
-from tests.laws.timetable import EXAM
+from tests.laws.course_list import MIXED, RANGE, SINGLE_DATES, WEEKDAYS, section_of_row, with_dates
+from tests.laws.timetable import EXAM, week_of
 from tests.laws.use_cases import UseCases
 
+FIXED_SEEDS = range(100)
 COURSES, PEOPLE = ("Art", "Biology", "Civics", "Drama", "Ethics", "French"), ("ana", "bo", "cy")
 HOURS = ("Mo 8-10", "Mo 8-10", "Mo 9-11", "Mo 10-12", "We 8-10", "Mo We 8-10", "Mo We 8-11", "Fr 10-12")
 OPTIONAL_COLUMNS = ("CRN", "Weeks", "Room", "accounts", "Instructor", "Needs", "Labs", "Status", "Taught with")
@@ -26,6 +27,11 @@ LIST_FEATURES = (
     "changing options",
     "renames",
 )
+DATE_FEATURES = "holiday", "dates in breaks", "only coming dates"
+SPELLINGS = "", RANGE, SINGLE_DATES, SINGLE_DATES, MIXED
+EDIT_WEIGHTS = {"resize": 3, "reschedule": 3, "move_meeting": 3, "cancel": 2, "hand_over": 1, "change_hours": 1}
+"""The edits of a history in which lists and edits alternate."""
+COLUMN_OF_EDIT = {"resize": "Students", "hand_over": "accounts", "move_meeting": "Room", "move_room": "Room"}
 WEIGHTS_BY_FEATURE = {
     "API": {"import_rows": 2, "resize_by_api": 0.5, "hold": 1},
     "undo": {"undo_import": 3, "undo_correction": 3},
@@ -44,6 +50,8 @@ KINDS = ("import_list", *(kind for weights in WEIGHTS_BY_FEATURE.values() for ki
 
 
 class Generator:
+    step_count = 16
+
     def __init__(self, seed):
         self.random = random = Random(seed)
         self.features = set(self._some(LIST_FEATURES, 0.4))
@@ -57,6 +65,12 @@ class Generator:
         self.rows, self.exam_rows = [self._row(course) for course in self.courses], []
         self.last_meeting = None
         self.now = datetime.combine(FIRST_DAY + timedelta(random.choice((-7, -7, 0, 7))), time(7))
+        self.last_step = {}
+        self.omitted_days = set()
+        self.features.update(self._some(("dates", "alternating edits"), 0.3))
+        if "dates" in self.features:
+            self.features.update(self._some(DATE_FEATURES, 0.5))
+            self.columns = list(dict.fromkeys((*self.columns, "Weeks", "Dates")))
 
     def next_time(self):
         hours = self.random.choice((0.1, 0.1, 1, 2, 22, 25, 48, 120, 168))
@@ -65,15 +79,27 @@ class Generator:
         return f"{self.now:%Y-%m-%d %H:%M}"
 
     def next_step(self, story, is_last):
-        targets = {kind: self._targets(kind, story, is_last) for kind in self.weights}
-        kinds = [kind for kind in self.weights if targets[kind]] if story.rows else ["import_list"]
-        [kind] = self.random.choices(
-            kinds, [self.weights[kind] * _promise(kind, story, targets[kind]) for kind in kinds]
-        )
-        values = self._list(story) if kind.startswith("import") else self._values(kind, story, targets[kind])
+        if "holiday" in self.features and not self.last_step:
+            kind = "add_holiday"
+            values = {"day": str(FIRST_DAY + timedelta(weeks=self.random.randint(2, 5)))}
+        else:
+            kind, targets = self._choose_kind(story, is_last)
+            values = self._list(story) if kind.startswith("import") else self._values(kind, story, targets)
+        if kind == "import_rows" and "Dates" in values["columns"]:  # JSON rows have other fields for dates
+            kind = "import_list"
         values |= {"choice": self.random.randrange(4)} if kind == "import_after_crash" else {}
         names = list(inspect.signature(getattr(UseCases, kind)).parameters)[1:]
-        return {"at": story.campus.now, "kind": kind, **{name: values[name] for name in names}}
+        self.last_step = {"at": story.campus.now, "kind": kind, **{name: values[name] for name in names}}
+        return self.last_step
+
+    def _choose_kind(self, story, is_last):
+        weights = self.weights
+        if "alternating edits" in self.features and self.random.random() < 0.7:
+            weights = {"import_list": 1} | (EDIT_WEIGHTS if "rows" in self.last_step else {})
+        targets = {kind: self._targets(kind, story, is_last) for kind in weights}
+        kinds = [kind for kind in weights if targets[kind]] if story.rows else ["import_list"]
+        [kind] = self.random.choices(kinds, [weights[kind] * _promise(kind, story, targets[kind]) for kind in kinds])
+        return kind, targets[kind]
 
     def _some(self, choices, share):
         return [choice for choice in choices if self.random.random() < share]
@@ -95,6 +121,7 @@ class Generator:
             "Labs": ("", "", "", "", "", 1),
             "Status": ("", "", "", "", "Cancelled"),
             "Taught with": ("", "X1"),
+            "Dates": SPELLINGS,
         }
         return self.random.choice(choices[column])
 
@@ -102,7 +129,7 @@ class Generator:
         row = {"Course": course, "Section": section, "CRN": 50_000 + 10 * COURSES.index(course) + int(section)}
         for column in ("Faculty", "Students", "Hours", "Weeks", "Room", "accounts", "Needs", "Labs", "Taught with"):
             row[column] = self._cell(column, course)
-        return row
+        return row | {"Dates": self._cell("Dates", course)}
 
     def _edit_rows(self):
         random = self.random
@@ -153,14 +180,74 @@ class Generator:
                 | {"Hours": hours}
             )
 
-    def _edit_rows_of_cancelled_class(self, section):
-        """Independent edits would seldom amend or replace a class before its cancelled meeting is over."""
-        clock, changes_faculty = self.random.choice(("8-10", "9-11", "10-12")), self.random.random() < 0.5
-        for row in self.rows:
-            if section_of_row(row) == section and changes_faculty:
-                row["Faculty"] = 3 - row["Faculty"]
-            elif section_of_row(row) == section:
+    def _edit_rows_of_edited_class(self, section):
+        """Independent edits would seldom amend or replace a class while its edit by hand is in force."""
+        own = [row for row in self.rows if section_of_row(row) == section]
+        if not own:
+            return
+        edit = self.random.choice(("clock", "clock", "faculty", "faculty", "divide", "member", "drop", "same field"))
+        if edit == "clock":
+            clock = self.random.choice(("8-10", "9-11", "10-12"))
+            for row in own:
                 row["Hours"] = f"{row['Hours'].rpartition(' ')[0]} {clock}"
+        elif edit == "faculty":
+            for row in own:
+                row["Faculty"] = 3 - row["Faculty"]
+        elif edit == "divide":
+            self._divide(own[0])
+        elif edit == "member":
+            self._add_or_remove_member(own[0])
+        elif edit == "drop":
+            self.rows = [row for row in self.rows if row not in own] or self.rows
+        else:
+            self._change_edited_field(own)
+
+    def _divide(self, row):
+        """Give one weekday of a class another room. A class with only one weekday gets a second."""
+        first_day, *other_days, clock = row["Hours"].split()
+        rooms = self.random.sample(("Medium", "Large"), 2)
+        row |= {"Hours": f"{first_day} {clock}", "Room": rooms[0]}
+        self.rows.append(row | {"Hours": f"{' '.join(other_days) or 'Th'} {clock}", "Room": rooms[1]})
+
+    def _add_or_remove_member(self, row):
+        others = [each for each in self.rows if section_of_row(each) != section_of_row(row)]
+        members = [each for each in others if each["Taught with"] and each["Hours"] == row["Hours"]]
+        if members and row["Taught with"]:
+            self.rows.remove(members[0])
+        elif others:
+            row |= {"Taught with": "X1", "Room": row["Room"] or "Large"}
+            member = self.random.choice(others)
+            member |= {column: row[column] for column in ("Hours", "Weeks", "Dates", "Room", "Taught with")}
+
+    def _change_edited_field(self, rows):
+        """Let a list catch up with a cancelled or rescheduled meeting, or draw another value for the edited field."""
+        kind = self.last_step["kind"]
+        if "dates" in self.features and kind in ("cancel", "reschedule"):
+            self.omitted_days.add(date.fromisoformat(self.last_step["meeting"][1]))
+            if kind == "reschedule":
+                text, clock = self.last_step["when"].split()
+                day = date.fromisoformat(text)
+                cells = {"Hours": f"{WEEKDAYS[day.weekday()]} {clock}", "Weeks": f"{week_of(day)}-{week_of(day)}"}
+                self.rows.append(rows[0] | cells | {"Dates": SINGLE_DATES})
+            return
+        column = COLUMN_OF_EDIT.get(kind, "Hours")
+        value = self._cell(column, "")
+        for row in rows[:1] if column == "Hours" else rows:
+            row[column] = value
+
+    def _with_dates(self, rows, story):
+        """Replace each row's spelling by its dates. A row that has none left is omitted."""
+        first_day = story.today if "only coming dates" in self.features else date.min
+        omitted_days = self.omitted_days | (set() if "dates in breaks" in self.features else story.holidays)
+        dated_rows = []
+        for row in rows:
+            if not row["Dates"]:
+                dated_rows.append(row)
+                continue
+            dated = with_dates(row, row["Dates"], omitted_days, first_day)
+            if dated["Dates"]:
+                dated_rows.append(dated)
+        return dated_rows or [row | {"Dates": ""} for row in rows]
 
     def _exam_list(self, story):
         random = self.random
@@ -189,11 +276,15 @@ class Generator:
             self.columns = [each for each in self.columns if each != column] + [column] * (column not in self.columns)
         for _ in range(random.choice((0, 1, 1, 1, 2, 3))):
             self._edit_rows()
-        if story.cancelled and random.random() < 0.6:
-            self._edit_rows_of_cancelled_class(story.cancelled[-1].section)
+        if "meeting" in self.last_step and random.random() < 0.7:
+            self._edit_rows_of_edited_class(self.last_step["meeting"][0])
+        elif story.cancelled and random.random() < 0.6:
+            self._edit_rows_of_edited_class(story.cancelled[-1].section)
         rows, options = self.rows, self.options
         if "partial lists" in self.features and random.random() < 0.3:
             rows, options = self._some(rows, 0.6) or rows, [each for each in options if each != "--release-missing"]
+        if "dates" in self.features:
+            rows = self._with_dates(rows, story)
         rows = [row | {"Instructor": row["accounts"].partition("@")[0].title()} for row in rows]
         rows = [{name: value for name, value in row.items() if value and name in self.columns} for row in rows]
         return {"rows": rows, "columns": list(self.columns), "options": list(options)}

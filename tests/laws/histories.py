@@ -18,7 +18,8 @@ from tests.laws.sampled_laws import SAMPLED_LAWS
 from tests.laws.story import Change, Story
 from tests.laws.use_cases import NoSuchMeeting
 
-ALL_LAWS, STEP_COUNT, SAMPLED_SHARE = LAWS | SAMPLED_LAWS, 16, 0.3
+ALL_LAWS = LAWS | SAMPLED_LAWS
+SAMPLED_SHARE = 0.3
 
 _SCRIPT_START = f"""\
 export {" ".join(f"{name}={value}" for name, value in SETTINGS.items())}
@@ -34,6 +35,13 @@ at '{OPENING_TIME}'
 class Failure(NamedTuple):
     law: str
     text: str
+    is_crash: bool = False
+
+    def __str__(self):
+        return f"a crash: {self.text}" if self.is_crash else f"the law {self.law!r} is violated: {self.text}"
+
+    def is_like(self, other):
+        return (self.law, self.is_crash) == (other.law, other.is_crash)
 
 
 class History:
@@ -44,21 +52,22 @@ class History:
         self.story, self.steps, self.failure, self._is_over = Story(empty_campus), [], None, False
         self.tried, self.accepted, self.exceptions = Counter(), Counter(), Counter()
         self.allows_known_faults, self.shell_lines = allows_known_faults, []
+        self.laws = ALL_LAWS
         self._skipped = set()
 
     def play_random(self, seed, generator_class=Generator):
         generator, sampler = generator_class(seed), Random(seed)
-        while len(self.steps) < STEP_COUNT and not self._is_over:
+        while len(self.steps) < generator.step_count and not self._is_over:
             self.story.advance(generator.next_time())
-            sample = [law for law in SAMPLED_LAWS if sampler.random() < SAMPLED_SHARE]
-            self._play(generator.next_step(self.story, is_last=len(self.steps) == STEP_COUNT - 1), [*LAWS, *sample])
+            laws = [law for law in self.laws if law not in SAMPLED_LAWS or sampler.random() < SAMPLED_SHARE]
+            self._play(generator.next_step(self.story, is_last=len(self.steps) == generator.step_count - 1), laws)
         return self
 
-    def replay(self, steps, laws=ALL_LAWS):
+    def replay(self, steps, laws=None):
         for step in steps:
             if not self._is_over:
                 self.story.advance(step["at"])
-                self._play(step, laws)
+                self._play(step, self.laws if laws is None else laws)
         return self
 
     @property
@@ -72,9 +81,9 @@ class History:
         # After a success the search continues where it was. It ends after a whole round without one.
         remaining = len(candidates := list(_smaller_histories(self.steps)))
         while remaining:
-            other = History(self.story.empty_campus, allows_known_faults=self.allows_known_faults)
-            other.replay(candidates[position % len(candidates)], ALL_LAWS.keys() & {law})
-            if other.failure and other.failure.law == law:
+            other = type(self)(self.story.empty_campus, allows_known_faults=self.allows_known_faults)
+            other.replay(candidates[position % len(candidates)], self.laws.keys() & {law})
+            if other.failure and other.failure.is_like(self.failure):
                 smallest = other
                 remaining = len(candidates := list(_smaller_histories(smallest.steps)))
             else:
@@ -93,12 +102,12 @@ class History:
             change.run()
             for law in laws:
                 self.story.campus.connect()  # the previous law may have worked on a copy
-                for violation in ALL_LAWS[law](change):
+                for violation in self.laws[law](change):
                     self._judge(law, Case(change, violation, law))
                     if self._is_over:
                         return
         except Exception:  # noqa: BLE001 - any exception is a finding
-            self.failure, self._is_over = Failure(law, traceback.format_exc(-4)), True
+            self.failure, self._is_over = Failure(law, traceback.format_exc(-4), is_crash=True), True
             return
         self.tried[change.kind] += 1
         self.accepted[change.kind] += bool(change.events)

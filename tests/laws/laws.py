@@ -274,12 +274,14 @@ def seats_are_kept(change):
             yield Violation(f"{meetings[0]} lacks seats, although enough are free", meetings[0].section, meetings)
 
 
+# A history ends at its first violation. `make prove` tolerates rare ones of `named` and `edits`, so those follow the
+# laws whose violations they would hide.
 LAWS = {
-    "named": only_what_is_named,
     "past": ended_meetings_stay,
     "cancelled": cancelled_meetings_stay,
-    "edits": edits_stay,
     "twice": nothing_is_booked_twice,
+    "named": only_what_is_named,
+    "edits": edits_stay,
     "mail": mail_follows_changes,
     "pages": pages_work,
     "effect": steps_have_their_effect,

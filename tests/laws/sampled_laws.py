@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
+from functools import lru_cache
 from pathlib import Path
 
-from icalendar import Calendar
+from icalendar import Event
 
 from ops.services.calendars.calendar_files import render_feed_calendar
 from ops.services.calendars.calendar_sections import PERSON, select_feed_sections
@@ -133,10 +135,15 @@ def _from_allocations():
 
 
 def _from_feed(history, kind, name):
-    calendar = Calendar.from_ical(render_feed_calendar(select_feed_sections(history, kind, name), name))
-    for event in calendar.walk("VEVENT"):
-        start, end = event["DTSTART"].dt, event["DTEND"].dt
-        yield start.date(), start.hour * 60 + start.minute, end.hour * 60 + end.minute
+    feed = render_feed_calendar(select_feed_sections(history, kind, name), name)
+    return map(_time_of_event, re.findall(rb"BEGIN:VEVENT.*?END:VEVENT", feed, re.DOTALL))
+
+
+@lru_cache(maxsize=1_024)  # parsing is slow, and a step changes few events
+def _time_of_event(text):
+    event = Event.from_ical(text)
+    start, end = event["DTSTART"].dt, event["DTEND"].dt
+    return start.date(), start.hour * 60 + start.minute, end.hour * 60 + end.minute
 
 
 def _expand(hours, weeks, room):

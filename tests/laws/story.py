@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from tests.laws.campus import TERM, Campus
-from tests.laws.course_list import CourseList, times_of_row
+from tests.laws.course_list import CourseList, times_in_breaks, times_of_row
 from tests.laws.edits import Edits, read_facts
 from tests.laws.free_rooms import WITH_COMPUTERS
 from tests.laws.memory_server import crashing_after
@@ -260,8 +260,10 @@ class Change:
         meetings = [each for each in self.coming(self.after, section) if each.day not in story.holidays]
         booked = {each.time for each in meetings}
         wanted = self.wanted_times(rows)
-        keeps_weeks = "Weeks" not in listed.columns and story.had_value(section, "Weeks")
+        keeps_weeks = {"Weeks", "Dates"}.isdisjoint(listed.columns) and story.had_value(section, "Weeks")
         wrong_times = booked - wanted if keeps_weeks else booked ^ wanted
+        in_breaks = {time for time in times_in_breaks(rows, story.holidays) if time[0] > story.today}
+        wrong_times |= {time for time in in_breaks if (section, time) not in self._times_after}
         found = set()
         if {week_of(day) for day, _, _ in wrong_times} - story.edits.irregular_weeks(section):
             found.add(TIME)

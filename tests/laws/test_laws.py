@@ -15,12 +15,14 @@ import pytest
 from ops.lab.scratch_directory import find_free_base_port
 from tests.laws.campus import opened_campus, run_command
 from tests.laws.exam_generator import WEIGHTS, ExamGenerator
-from tests.laws.generator import KINDS, Generator
+from tests.laws.generator import FIXED_SEEDS, KINDS, Generator
 from tests.laws.histories import History
+from tests.laws.spellings import SpellingGenerator, SpellingHistory
 from tests.unit.ops.command import json_lines
 
-SAVED, FIXED_SEEDS = Path(__file__).parent / "saved", range(100)
+SAVED = Path(__file__).parent / "saved"
 EXAM_SEEDS = range(20)
+SPELLING_SEEDS = range(20)
 
 
 def saved_histories():
@@ -32,30 +34,28 @@ def saved_histories():
 def describe_failure(history):
     steps = "\n".join(map(json.dumps, history.steps))
     return (
-        f"the law {history.failure.law!r} is violated: {history.failure.text}\n\n"
+        f"{history.failure}\n\n"
         f"To repeat it on a real cluster, run this script in an empty directory:\n\n{history.script}\n\n"
         f"To keep it as a test, save these lines in {SAVED}:\n\n{steps}"
     )
 
 
 @cache
-def play(seed, generator_class=Generator):
+def play(seed, generator_class=Generator, history_class=History):
     """Return the counts of a random history, and the description of its failure if it has one."""
     with opened_campus() as campus:
-        history = History(campus).play_random(seed, generator_class)
+        history = history_class(campus).play_random(seed, generator_class)
         # Shrinking can drift to another fault, so the report has the original too.
-        problem = (
-            history.failure
-            and f"seed {seed}: {history.failure.text}\n\nAfter shrinking, {describe_failure(history.shrink())}"
-        )
+        problem = history.failure and f"{history.failure}\n\nAfter shrinking, {describe_failure(history.shrink())}"
         return history.tried, history.accepted, history.exceptions, problem
 
 
 @pytest.mark.parametrize("path", list(saved_histories()))
 def test_saved_history(path):
     steps = json_lines(path.read_text())
+    history_class = SpellingHistory if path.stem.startswith("spelling-") else History
     with opened_campus() as campus:
-        history = History(campus, allows_known_faults=path.parent == SAVED).replay(steps)
+        history = history_class(campus, allows_known_faults=path.parent == SAVED).replay(steps)
     assert not history.failure, describe_failure(history)
     assert history.steps == steps, "a step names a meeting that does not exist, or an exception has ended the history"
 
@@ -71,6 +71,13 @@ def test_random_history(seed):
 @pytest.mark.seeds(*EXAM_SEEDS)
 def test_random_history_of_exams(seed):
     if problem := play(seed, ExamGenerator)[-1]:
+        pytest.fail(problem, pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(*SPELLING_SEEDS)
+def test_random_history_in_each_spelling(seed):
+    if problem := play(seed, SpellingGenerator, SpellingHistory)[-1]:
         pytest.fail(problem, pytrace=False)
 
 

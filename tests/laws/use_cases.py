@@ -101,7 +101,8 @@ class UseCases:
     def _named_by(self, listed):
         story, aspects = self._story, {}
         for section, rows in listed.sections.items():
-            aspects[section] = changed_aspects(story.rows[section], rows) if section in story.rows else set(ASPECTS)
+            former_rows = story.rows.get(section)
+            aspects[section] = changed_aspects(former_rows, rows, story.today) if former_rows else set(ASPECTS)
             new_options = set(listed.options) ^ set(story.options.get(section, ()))
             if new_options & {"--keep-rooms", "--apart"}:
                 aspects[section] |= {ROOM}

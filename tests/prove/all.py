@@ -109,7 +109,11 @@ def _run(name: str, proof: Proof, scale: float) -> int:
     if "results" in summary:
         click.echo(f"{name}: {_drill_figures(summary)}", err=True)
     for failure in failures:
-        click.echo(f"{name}: {failure}", err=True)
+        # A drill's failures are plain texts.
+        text = failure if isinstance(failure, str) else "\n  ".join(f"{key}: {value}" for key, value in failure.items())
+        click.echo(f"{name}: {text}", err=True)
+    if rare_failures := summary.get("details", {}).get("rare_failures"):
+        click.echo(f"{name}, rare failures: {rare_failures}", err=True)
     skipped = summary.get("details", {}).get("skipped")
     if skipped:
         click.echo(f"{name}, skipped: {skipped}", err=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from functools import partial
 
 import click
 
@@ -17,14 +18,14 @@ HASH_SEEDS = 1 << 32
 
 def seeds_command(name: str, path: str, *, count: int, what: str) -> click.Command:
     """Return the command of the module `tests.NAME`. It runs the tests in `path` with consecutive seeds."""
+    return command(name, partial(run_seeds, name, path), count=count, what=what)
 
-    def run_seeds(count: int, seed: int) -> RunSeriesSummary:
-        seeds = f"{seed}-{seed + count - 1}"
-        variables = {"PYTHONHASHSEED": str(seed % HASH_SEEDS)}
-        summary = run_pytest(name, (path, f"--seeds={seeds}"), variables, 1, _seed_option)
-        return replace(summary, details={"seed": seed, "seeds": seeds})
 
-    return command(name, run_seeds, count=count, what=what)
+def run_seeds(name: str, path: str, count: int, seed: int) -> RunSeriesSummary:
+    seeds = f"{seed}-{seed + count - 1}"
+    variables = {"PYTHONHASHSEED": str(seed % HASH_SEEDS)}
+    summary = run_pytest(name, (path, f"--seeds={seeds}"), variables, 1, _seed_option)
+    return replace(summary, details={"seed": seed, "seeds": seeds})
 
 
 def _seed_option(test: str) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -17,7 +18,8 @@ from ops.cluster.launcher import interrupt_on_signals
 from ops.errors import INTEGRITY
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, print_check_outcome
 
-VERDICTS: Final = ("PASSED ", "FAILED ", "ERROR ")
+VERDICT: Final = re.compile(r"^(?:PASSED|FAILED|ERROR) .*(?:\n(?!PASSED |FAILED |ERROR |=|!).*)*", re.MULTILINE)
+"""A test's entry in pytest's summary. The reason for a failure may continue on further lines."""
 
 
 def prove_with_pytest(
@@ -52,12 +54,12 @@ def run_pytest(
             text=True,
             check=False,
         )
-        verdicts = [line for line in process.stdout.splitlines() if line.startswith(VERDICTS)]
-        failed = [line for line in verdicts if not line.startswith("PASSED ")]
+        verdicts = VERDICT.findall(process.stdout)
+        failed = [verdict for verdict in verdicts if not verdict.startswith("PASSED ")]
         runs += len(verdicts)
-        for line in failed:
-            test = line.partition(" ")[2].partition(" - ")[0]
-            failures.append(CheckFailure(line, shlex.join([*pytest, "-m", "", *repeat_options(test), test])))
+        for verdict in failed:
+            test = verdict.splitlines()[0].partition(" ")[2].partition(" - ")[0]
+            failures.append(CheckFailure(verdict, shlex.join([*pytest, "-m", "", *repeat_options(test), test])))
         if process.returncode and not failed:  # it crashed, or found no tests
             failures.append(
                 CheckFailure(f"pytest exited with status {process.returncode}", shlex.join([*pytest, *selection]))

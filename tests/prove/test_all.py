@@ -62,6 +62,12 @@ def test_drill_reports_its_results_and_pause(prove: Prove, pauses: dict[str, obj
     assert figures in prove(freeze=(summary, INTEGRITY)).stderr
 
 
+def test_rare_failures_are_printed_without_failing_the_run(prove: Prove) -> None:
+    result = prove(laws=(GOOD | {"details": {"rare_failures": "1 in 500 seeds\nits history"}}, OK))
+    assert result.exit_code == OK
+    assert "laws, rare failures: 1 in 500 seeds\nits history" in result.stderr
+
+
 def test_failure_sets_the_exit_status_without_stopping_other_proofs(prove: Prove) -> None:
     result = prove(power_cuts=(BAD, INTEGRITY), freeze=(DRILL, INTEGRITY), links=(GOOD, OK), sim=("no disks", REFUSED))
     assert result.exit_code == INTEGRITY

@@ -16,13 +16,15 @@ pytestmark = pytest.mark.slow
 
 TESTS = """import pytest
 @pytest.mark.parametrize("name", ["good", "a bad one"])
-def test_it(name): assert name == "good", "a long reason " * 10 + "ends here"
+def test_it(name):
+    is_good = name == "good"
+    assert is_good, "a long reason " * 10 + "ends here"
 """
 
 
 @pytest.mark.parametrize(
     ("keyword", "runs", "reason", "repeats"),
-    [("test_it", 2, "ends here", "::test_it[a bad one]"), ("absent", 0, "status 5", "absent")],
+    [("test_it", 2, "ends here\nassert False", "::test_it[a bad one]"), ("absent", 0, "status 5", "absent")],
 )
 def test_failed_proof_reports_its_reason_and_the_command_that_reproduces_it(
     tmp_path: Path,

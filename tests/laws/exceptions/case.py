@@ -137,4 +137,4 @@ class Case:
 
 
 def states_weeks(row):
-    return row.get("Weeks") or row.get("Date")
+    return row.get("Weeks") or row.get("Date") or row.get("Dates")

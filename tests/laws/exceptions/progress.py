@@ -8,7 +8,7 @@ from tests.laws.campus import SEATS
 from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
 from tests.laws.exceptions.table import allows
 from tests.laws.story import UNDOS
-from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of
+from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of, week_of
 
 
 @allows("effect", "editing a list of accounts gives a former substitute no meetings that have no instructor")
@@ -92,7 +92,9 @@ def _(case):
 @allows("effect", "overlapping rows that are not parallel classes form one meeting")
 def _(case):
     def minutes(times):
-        return {(day, minute) for day, start, end in times for minute in range(start, end, 30)}
+        irregular_weeks = case.story.edits.irregular_weeks(case.section)
+        regular = [time for time in times if week_of(time[0]) not in irregular_weeks]
+        return {(day, minute) for day, start, end in regular for minute in range(start, end, 30)}
 
     booked = minutes(each.time for each in case.change.coming(case.after) if each.day not in case.story.holidays)
     return case.aspect == TIME and case.has_parallel_rows and booked == minutes(case.change.wanted_times(case.rows))
@@ -104,7 +106,7 @@ def _(case):
 
 
 @allows(
-    "named past twice cancelled",
+    "named past twice cancelled edits",
     "without its CRN, a row with a new faculty and new times is another section",
     ends_history=True,
 )
@@ -131,14 +133,16 @@ def _(case):
         for row in case.rows
     ]
     if case.change.wanted_times(case.rows) == case.change.wanted_times(case.former_rows):  # past weeks do not count
-        rows = [{name: value for name, value in row.items() if name != "Weeks"} for row in rows]
-    is_unchanged = rows and case.former_rows and changed_aspects(case.former_rows, rows) <= {DETAILS, PEOPLE}
+        rows = [{name: value for name, value in row.items() if name not in ("Weeks", "Dates")} for row in rows]
+    is_unchanged = (
+        rows and case.former_rows and changed_aspects(case.former_rows, rows, case.story.today) <= {DETAILS, PEOPLE}
+    )
     # Another part of the section may have changed.
     denied = [each for each in case.change.coming(case.after) if not each.rooms]
     own = [row for row in rows if any(each.time in times_of_row(row) and each in case.before for each in denied)]
     if case.aspect == ROOM and (case.rows[1:] or case.former_rows[1:]) and own:
         is_unchanged = is_unchanged or any(
-            changed_aspects([old], [row]) <= {DETAILS, PEOPLE}
+            changed_aspects([old], [row], case.story.today) <= {DETAILS, PEOPLE}
             for row in own
             for old in case.story.earlier_rows[case.section]
         )

@@ -1,0 +1,98 @@
+"""Faults planted in the importer's merge with edits by hand. They measure the tester, which must find each one."""
+
+from __future__ import annotations
+
+from pkgutil import resolve_name
+from unittest.mock import patch
+
+from projections.rooms.planning.comparison_results import Conflict, RowComparison
+from projections.rooms.planning.row_changes import HOURS, SEATS
+
+MUTANTS = {}
+"""By name, a patch that plants the fault. Each name says what a resent list then does."""
+
+
+def mutant(target):
+    """Replace a function of `projections.rooms.planning` by the decorated one, whose first argument is the original."""
+    path = f"projections.rooms.planning.{target}"
+    original = resolve_name(path)
+
+    def register(fault):
+        MUTANTS[fault.__name__] = patch(path, lambda *arguments, **options: fault(original, *arguments, **options))
+
+    return register
+
+
+def _is_edited(merger, booking):
+    return booking.is_moved_by_hand or bool(merger.corrected_fields(booking))
+
+
+@mutant("row_comparer.RowComparer._compare_booked")
+def books_an_edited_class_twice(compare, self, row, booking):
+    if _is_edited(self._merger, booking) and self._merger.changed_fields(row, booking):
+        return RowComparison(self._new_request(row))
+    return compare(self, row, booking)
+
+
+@mutant("row_comparer.RowComparer._compare_booked")
+def ignores_the_changed_row_of_an_edited_class(compare, self, row, booking):
+    if _is_edited(self._merger, booking):
+        return RowComparison(row.request, booking)
+    return compare(self, row, booking)
+
+
+@mutant("row_comparer.RowComparer._compare_booked")
+def conflicts_after_any_edit(compare, self, row, booking):
+    is_protected = _is_edited(self._merger, booking) and not self.list_overrides_booking(row)
+    if is_protected and self._merger.changed_fields(row, booking):
+        return self.report_conflict(row, Conflict.CORRECTED, [booking])
+    return compare(self, row, booking)
+
+
+@mutant("list_comparison.ListComparison._add_optional_changes")
+def reverses_a_move_by_hand(add_changes, self, row, comparison):
+    if comparison.booking:
+        comparison.booking.is_moved_by_hand = False
+    add_changes(self, row, comparison)
+
+
+@mutant("list_comparison.ListComparison._may_be_missing")
+def keeps_a_dropped_class_that_was_edited(may_be_missing, self, booking):
+    return may_be_missing(self, booking) and not _is_edited(self._merger, booking)
+
+
+@mutant("row_comparer.RowComparer._compare_booked")
+def overwrites_an_edit_without_a_conflict(compare, self, row, booking):
+    with patch.object(self, "list_overrides_booking", return_value=True):
+        return compare(self, row, booking)
+
+
+@mutant("row_changes.RowMerger.amendment")
+def resets_an_edited_enrollment_when_the_hours_change(amend, self, row, booking, fields, *arguments):
+    if HOURS in fields and row.origin.seats and SEATS in self.corrected_fields(booking):
+        fields = [*fields, SEATS]
+    return amend(self, row, booking, fields, *arguments)
+
+
+@mutant("list_comparison.ListComparison._group_replacements")
+def regroups_despite_edits(group, self, *arguments):
+    with patch.object(self._comparer, "list_overrides_booking", return_value=True):
+        group(self, *arguments)
+
+
+@mutant("replacements.corrections_for_exceptions")
+def forgets_a_rescheduled_meeting_in_a_replacement(carry_over, *arguments, **options):
+    return [each for each in carry_over(*arguments, **options) if not _is_rescheduling(each)]
+
+
+@mutant("replacements.corrections_for_exceptions")
+def drops_a_meeting_in_a_replacement(carry_over, *arguments, **options):
+    for correction in carry_over(*arguments, **options):
+        if _is_rescheduling(correction):
+            yield correction._replace(amendments=(correction.amendments[0]._replace(dates=None, cancels=True),))
+        else:
+            yield correction
+
+
+def _is_rescheduling(correction):
+    return correction.at and any(amendment.dates for amendment in correction.amendments)
