@@ -12,7 +12,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 from projections.rooms.planning.list_row import ListRow, room_kind
 from projections.rooms.planning.meeting_edits import Meetings, booked_meetings, listed_meetings, with_meetings
 from projections.rooms.planning.row_dates import is_short_event
@@ -31,7 +31,7 @@ class EndingClasses:
         self._since = since
         self.joined: dict[int, ListRow] = {}
 
-    def pair(self, rows: Sequence[ListRow], bookings: Iterable[TermBooking]) -> None:
+    def pair(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> None:
         """Set `booking` or `former` in such rows. If they show that the list is one of classes, mark all its rows."""
         groups: dict[TermBooking, list[ListRow]] = {}
         for section_rows, section_bookings in _short_sections(rows, bookings):
@@ -52,8 +52,8 @@ class EndingClasses:
         imported = self._coming(booking)
         if not has_weekly_rows:
             return listed == imported and all(_values(row) == _values(booking) for row in rows)
-        weeks = self._weeks(listed)
-        return listed == imported or (len(weeks) > 1 and weeks == self._weeks(imported))
+        has_same_weeks = len(self._weeks(listed)) > 1 and self._later_weeks(listed) >= self._later_weeks(imported)
+        return listed == imported or has_same_weeks
 
     def _assign_rows(
         self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]
@@ -69,7 +69,8 @@ class EndingClasses:
         groups = defaultdict(list)
         for row in rows:
             meetings = self._coming(row)
-            if meetings in event_meetings or meetings != listed_meetings(row.origin.times, self._calendar):
+            has_begun = meetings != listed_meetings(row.origin.times, self._calendar)
+            if meetings in event_meetings or (has_begun and is_short_event(row.origin.times)):
                 continue
             alike = [each for each in classes if _has_same_kind(row, each)]
             candidates = [each for each in alike if meetings & self._coming(each)]
@@ -84,7 +85,10 @@ class EndingClasses:
         origin = booking.origin
         # A replacement in the last weeks was never requested for more.
         is_class = booking.was_weekly or (origin.is_beside_classes and bool(origin.replaces))
-        return is_class and 0 < len(self._weeks(self._coming(booking))) <= EXAM_WEEKS_MAX
+        if not is_class:
+            return False
+        coming = self._coming(booking)
+        return bool(coming) and len(self._later_weeks(coming)) <= EXAM_WEEKS_MAX
 
     def _count_repeats(self, rows: Sequence[ListRow], booking: TermBooking) -> int:
         """Count the rows that together repeat exactly the coming meetings of a weekly class."""
@@ -125,12 +129,17 @@ class EndingClasses:
     def _weeks(self, meetings: Meetings) -> set[int]:
         return {self._calendar.week_of(meeting.day) for meeting in meetings}
 
+    def _later_weeks(self, meetings: Meetings) -> set[int]:
+        """Leave out this week, in which a class's old or new weekday may be over."""
+        return self._weeks(meetings) - {self._calendar.week_of(parse_date(self._since))}
+
 
 def _short_sections(
-    rows: Sequence[ListRow], bookings: Iterable[TermBooking]
+    rows: Sequence[ListRow], bookings: Sequence[TermBooking]
 ) -> Iterable[tuple[list[ListRow], list[TermBooking]]]:
-    """Return the rows and bookings of each section that has only short rows."""
+    """Return the rows and bookings of each section that lacks a weekly row or a weekly booking."""
     weekly = {_section(row) for row in rows if not is_short_event(row.origin.times)}
+    weekly &= {_section(booking) for booking in bookings if not is_short_event(booking.origin.times)}
     sections = defaultdict[Hashable, tuple[list[ListRow], list[TermBooking]]](lambda: ([], []))
     for row in rows:
         if _section(row) not in weekly:

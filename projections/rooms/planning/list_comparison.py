@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
-from typing import Final
 
 from projections.rooms.commands import Amendment
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.date_scope import date_scope, is_term_over
-from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin, short_digest
+from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.comparison_results import Conflict as Conflict
@@ -49,9 +48,6 @@ from projections.rooms.planning.untimed_rows import pair_reinterpreted_rows, unt
 from projections.rooms.state.outcomes import DENIED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
-
-_ROW_ID_CHARS_MAX: Final = 64
-"""A longer id is stored as a digest."""
 
 
 class ListComparison:
@@ -233,7 +229,7 @@ class ListComparison:
                 origin = Origin.from_stored(requirements.origin) or Origin.of(requirements)._replace(
                     members=request.members,
                     list_name=self._options.list_name,
-                    row_id=_shorten_row_id(request.row_id),
+                    row_id=request.stored_row_id,
                     is_beside_classes=has_classes and is_short_event(requirements),
                     room=request.room if request.keeps_room else "",
                     meanings=request.meanings,
@@ -361,7 +357,3 @@ def _compare_exported_rows(
             booking = TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False)
             compared[index] = RowComparison(request, booking)
     return compared
-
-
-def _shorten_row_id(row_id: str) -> str:
-    return row_id if len(row_id) <= _ROW_ID_CHARS_MAX else short_digest(row_id)

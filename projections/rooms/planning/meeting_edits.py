@@ -12,6 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from functools import lru_cache
 from typing import TypeAlias
 
@@ -25,7 +26,7 @@ from projections.rooms.domain.requested_dates import resolve_dates, week_numberi
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.series import Series, dated_span_of, pair_meetings
 from projections.rooms.domain.series_requirements import with_series, without_dates
-from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, parse_date
 from projections.rooms.planning.row_dates import is_short_event
 
 Meetings: TypeAlias = frozenset[Occurrence]
@@ -77,15 +78,17 @@ class MeetingEdits:
         kept = _last_meetings(self.imported & self.booked)
         recurring = _recurring_hours(self.added)
         ended = []
-        for actual, original in self.originals.items():
+        for actual, original in self._pair_within_weeks(self.added, self.removed).items():
             if _weekly_hours(actual) in recurring and kept.get(_weekly_hours(original), original) <= original:
                 ended.append(original)
         return bool(_recurring_hours(ended))
 
     def merge(self, listed: Meetings) -> Meetings:
-        """Return the meetings that a row lists, with these edits."""
-        regular = listed.difference(self.successors(listed).values())
+        """Return the coming ones of all the meetings that a row lists, with these edits."""
+        regular = self.coming(listed).difference(self.successors(listed).values())
         dropped_weeks = self._by_week(self.imported).keys() - self._by_week(listed).keys()
+        if self.since and listed == self.coming(listed):  # the row may only omit what is over in this week
+            dropped_weeks.discard(self.calendar.week_of(parse_date(self.since) - timedelta(days=1)))
         moved = set()
         for meeting in self.added:
             is_overlapped = any(_overlap(meeting, other) for other in regular)
@@ -98,7 +101,7 @@ class MeetingEdits:
         successors = {meeting: meeting for meeting in self.removed & listed}
         last_meetings = _last_meetings(listed)
         recurring = _recurring_hours(listed)
-        for old, new in self._pair_within_weeks(self.imported - listed, listed - self.imported).items():
+        for old, new in self._pair_within_weeks(self.imported - listed, self.coming(listed) - self.imported).items():
             if old not in self.removed or new in self.added:
                 continue
             # A meeting on another day makes up for the cancelled one, unless the whole class changes its weekday.
@@ -118,7 +121,10 @@ class MeetingEdits:
         )
 
     def meetings_of(self, times: Requirements) -> Meetings:
-        return listed_meetings(times, self.calendar, self.since)
+        return listed_meetings(times, self.calendar)
+
+    def coming(self, meetings: Meetings) -> Meetings:
+        return frozenset(meeting for meeting in meetings if str(meeting.day) >= self.since)
 
     def _pair_within_weeks(self, old: Meetings, new: Meetings) -> dict[Occurrence, Occurrence]:
         new_by_week = self._by_week(new)

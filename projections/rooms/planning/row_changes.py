@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.meeting_times import Hours, hours_overlap
+from projections.rooms.domain.meeting_times import Hours, hours_overlap, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.planning.meeting_edits import (
     MeetingEdits,
     amend_to_meetings,
@@ -106,10 +107,11 @@ class RowMerger:
         return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._effective_from)
 
     def has_coming_meetings(self, booking: TermBooking) -> bool:
-        """Return whether a booking's times go on, or one of its meetings was moved to a coming date."""
+        """Return whether a booking's times go on. A meeting that was moved past a class's end does not count."""
         current = booking.outcome.fit
-        has_coming_date = any(day >= self._effective_from for day, _, _ in current.dates)
-        return has_coming_date or bool(self.meetings(stated_times(current), booking))
+        if booking.was_weekly and is_booked_by_date(current):
+            return current.dates[-1][0] >= self._effective_from and bool(self.meetings(booking.origin.times, booking))
+        return bool(self.meetings(stated_times(current), booking))
 
     def meeting_edits(self, booking: TermBooking, row: ListRow | None = None) -> MeetingEdits | None:
         """Return the edits of single meetings, if the booking or the row lists dates.
@@ -123,7 +125,11 @@ class RowMerger:
         if is_booked_by_date(current):
             edits = MeetingEdits.between(imported, current, self._term.calendar, self._effective_from)
             return None if edits is None or edits.are_new_times(imported, current) else edits
-        if row is None or not row.origin.times.dates or self._differing_times(stated_times(current), imported, booking):
+        if row is None or self._differing_times(stated_times(current), imported, booking):
+            return None
+        # Rows for single dates can arrive as weeks. The series then becomes a list, if it has a moved meeting.
+        listed = row.origin.times
+        if is_weekly(listed.times) or not (listed.dates or current.dates):
             return None
         return MeetingEdits.between(imported, current, self._term.calendar, self._effective_from)
 
@@ -255,6 +261,8 @@ class RowMerger:
         """Return whether no amendment can make a change, which needs a new request instead."""
         if ROOMS in fields or FACULTY in fields or (SECTIONS in fields and not self._is_activated):
             return True
+        if DATES in fields and self._adds_date_in_break(row, booking):
+            return True
         if self._is_activated or set(self._merge_required_features(row, booking, fields)) <= set(
             booking.outcome.fit.needs
         ):
@@ -264,6 +272,16 @@ class RowMerger:
         return (NEEDS in fields or SEATS in fields) and not self._are_rooms_suitable(
             row, booking, has_grown=SEATS in fields
         )
+
+    def _adds_date_in_break(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a row lists a date in a break for a series that has begun, and so must go on skipping them."""
+        calendar = self._term.calendar
+        current = booking.outcome.fit
+        today = date_scope(calendar, self._effective_from).for_request(current, calendar).first
+        if calendar is None or today is None or not is_weekly(current.times):
+            return False
+        days = (parse_date(day) for day, _, _ in row.origin.times.dates)
+        return any(day >= today and calendar.break_on(day) for day in days)
 
     def _merge_required_features(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> tuple[str, ...]:
         """Return the row's features, unless the list has no such column or they were changed by hand."""
@@ -345,12 +363,17 @@ class RowMerger:
         times = self.merged_times(row, self._regular_times(booking), fields, booking)
         amendment = self._with_times(amendment, times, booking, fields)
         edits = self.meeting_edits(booking, row)
-        if edits is None or not edits.meetings_of(times):
+        if edits is None and is_booked_by_date(current):  # the row overrides the edits
+            edits = MeetingEdits.between(times, current, self._term.calendar, self._effective_from)
+            edits = edits and replace(edits, imported=edits.booked)
+        if edits is None or not edits.meetings_of(times):  # the servers report invalid dates
             return amendment
-        # The row's own form is better if it gives the same meetings, because a series follows the term's dates.
         merged = edits.merge(edits.meetings_of(times))
-        amended = times_after(amendment, current, self._term.calendar, self._effective_from)
-        if booked_meetings(amended, edits.calendar, edits.since) == merged:
+        past = booked_meetings(current.times, edits.calendar) - edits.booked
+        amended_times = times_after(amendment, current, self._term.calendar, self._effective_from)
+        amended = booked_meetings(amended_times, edits.calendar)
+        # The row's own form is better if it gives the same meetings, because a series follows the term's dates.
+        if edits.coming(amended) == merged and (not past or amended - merged == past):
             return amendment
         return amend_to_meetings(amendment, merged)
 

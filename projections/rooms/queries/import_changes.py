@@ -164,11 +164,11 @@ class _ImportReader:
             yield from self._changes_for_new_request(booking)
             return
         ended_seq = booking.ended_seq
+        is_booked_again = not self._sections_booked_since_import.isdisjoint(section_keys_by_kind(booking))
+        obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
         if booking.dismissed_seq in self.seqs:
-            yield _build_change(UndoAction.REINSTATE, booking)
+            yield _build_change(UndoAction.REINSTATE, booking, obstacle)
         if ended_seq in self.seqs:
-            is_booked_again = not self._sections_booked_since_import.isdisjoint(section_keys_by_kind(booking))
-            obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
             change = _build_change(UndoAction.REINSTATE, booking, obstacle)._replace(released_seq=ended_seq)
             yield self._limit_release_change(change, booking, ended_seq)
         first_seq = next((seq for seq in booking.revision_seqs if seq in self.seqs), None)

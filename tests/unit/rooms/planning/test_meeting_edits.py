@@ -7,6 +7,7 @@ from itertools import product
 import pytest
 
 from projections.rooms.domain.series import Series
+from tests.laws.campus import TERM
 from tests.unit.rooms.planning.office import WEEKS, dated, day, ranged
 
 COMPLETE = "--release-missing"
@@ -103,3 +104,19 @@ def test_moved_meeting_is_not_booked_again_if_its_class_cannot_change(office):
     office.run("request", "Fair", 3, 0, "--faculty", 1, "--when", "Tu 8-10")
     assert office.send(ranged("Art", "Tu 8-10", (1, 5)) + MOVED) == ["unplaced", "unplaced"]
     assert office.times("Art", 6) == ["Mo 14"]
+
+
+def test_dates_change_twice_after_a_cancellation_is_over(office):
+    book_and_edit(office, dated)
+    for week, hours in ((7, "Tu 10-12"), (8, "We 12-14")):
+        office.advance(week)
+        assert office.send(dated("Art", hours)) == ["changed"]
+    assert [office.times("Art", week) for week in (4, 6, 7, 8)] == [[], ["Mo 14"], ["Tu 10"], ["We 12"]]
+
+
+def test_running_series_gets_a_date_in_a_break(office):
+    office.run("term", "dates", TERM, "--pause", f"{day(8)}..{day(8, 'Fr')} Recess")
+    book_and_edit(office, ranged)
+    office.advance(3)
+    assert office.send(ranged("Art", "Mo 8-10", (1, 9)) + dated("Art", "Mo 8-10", [8])) == ["changed"]
+    assert [office.times("Art", week) for week in (2, 4, 6, 8)] == [["Mo 8"], [], ["Mo 14"], ["Mo 8"]]
