@@ -249,6 +249,7 @@ def build_combined_request(
     first = members[0]
     transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, fit))
     preferences = dict.fromkeys(label for requirements in all_requirements for label in requirements.wishes)
+    ids_by_name = {member.names[0]: member.stored_row_id for member in reversed(members)}
     return first._replace(
         line=min(member.line for member in members),
         transaction_id=transaction_id,
@@ -256,6 +257,7 @@ def build_combined_request(
         stated=stated,
         former_keys=tuple(key for member in members for key in member.former_keys),
         members=tuple(names.values()),
+        member_ids=tuple(ids_by_name[name] for name in names),
     )
 
 

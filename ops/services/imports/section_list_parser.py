@@ -31,12 +31,13 @@ from ops.services.bookings.times import parse_dated_spans
 from ops.services.imports.room_division import BookedSections, RoomsByLine, RowPlace, find_room_division, should_divide
 from ops.services.json_types import INTEGER_MAX, Input
 from projections.rooms.domain.limits import DATES_MAX
+from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import dated_spans, resolve_dates
 from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text, section_name
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.planning.import_options import RoomlessSection
-from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
+from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest, shorten_row_id
 
 CELL_CHARS_MAX: Final = 1_000
 
@@ -146,9 +147,8 @@ def _find_room_divisions(
         places = []
         for source in parsed_file.source_rows[request.transaction_id]:
             row = rows[source.line - 1]
-            section = cell_text(row.program).strip(), cell_text(row.group).strip()
             times = row.hours, cell_text(row.weeks), row.first, row.until, row.on, tuple(row.dates or ())
-            places.append(RowPlace(source.line, section, times, named_room_ids(row, room_finder)))
+            places.append(RowPlace(source.line, _section_key(row), times, named_room_ids(row, room_finder)))
         if division := find_room_division(places):
             yield request, division
 
@@ -282,7 +282,19 @@ def _add_row_fields_to_request(
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
     stated_fields = _intern_field_set(frozenset(stated))
     content = request.faculty_id, request.program, request.classrooms, request.labs, requirements
-    return ImportedRequest(request.line, request.transaction_id, *content, row_id, stated_fields, request.members)
+    request = ImportedRequest(request.line, request.transaction_id, *content, row_id, stated_fields, request.members)
+    return request._replace(member_ids=_member_ids(request.names, rows.values())) if request.members else request
+
+
+def _member_ids(names: Sequence[str], rows: Iterable[Section]) -> tuple[str, ...]:
+    ids_by_name: dict[str, str] = {}
+    for row in rows:
+        ids_by_name.setdefault(_section_key(row), shorten_row_id(cell_text(row.id)))
+    return tuple(ids_by_name.get(name_key(name), "") for name in names)
+
+
+def _section_key(row: Section) -> str:
+    return name_key(section_name(clean_text(row.program), clean_text(cell_text(row.group))))
 
 
 def _apply_named_rooms(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:

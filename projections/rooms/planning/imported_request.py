@@ -21,7 +21,13 @@ _ROW_ID_CHARS_MAX: Final = 64
     "row_id",
     "stated",
     "members",
-    later=[("room", "keeps_room"), ("meanings", "sources"), ("former_keys",), ("is_spread",), ("has_crn",)],
+    later=[
+        ("room", "keeps_room"),
+        ("meanings", "sources"),
+        ("former_keys",),
+        ("is_spread",),
+        ("has_crn", "member_ids"),
+    ],
 )
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
@@ -39,6 +45,7 @@ class ImportedRequest(NamedTuple):
       transaction id instead of its name
     - `is_spread`: it is sent as a spread request. Until then it has one classroom and its seats, like its row
     - `has_crn`: `row_id` is a registration number, so it is no row number, however small it is
+    - `member_ids`: for a cross-listed class, the `stored_row_id` of each section, in the order of `names`
     """
 
     line: int
@@ -58,6 +65,7 @@ class ImportedRequest(NamedTuple):
     former_keys: tuple[tuple[int, str], ...] = ()
     is_spread: bool = False
     has_crn: bool = False
+    member_ids: tuple[str, ...] = ()
 
     @property
     def key(self) -> tuple[int, str]:
@@ -86,8 +94,7 @@ class ImportedRequest(NamedTuple):
 
     @property
     def stored_row_id(self) -> str:
-        """The `row_id` as an origin records it: a long one becomes a digest."""
-        return self.row_id if len(self.row_id) <= _ROW_ID_CHARS_MAX else short_digest(self.row_id)
+        return shorten_row_id(self.row_id)
 
     def has_same_crn(self, origin: Origin | None) -> bool:
         """Return whether a booking with this origin was imported under the row's registration number."""
@@ -106,3 +113,8 @@ class ImportedRequest(NamedTuple):
 
     def has_stated_field(self, field: str) -> bool:
         return self.stated is None or field in self.stated
+
+
+def shorten_row_id(row_id: str) -> str:
+    """Return an id as an origin records it: a long one becomes a digest."""
+    return row_id if len(row_id) <= _ROW_ID_CHARS_MAX else short_digest(row_id)

@@ -78,3 +78,12 @@ def test_command_reads_a_list_once():
 def test_json_rows_keep_rooms_if_any_has_the_field():
     assert parse(ROW | {"room": ""}).parsed_file.keeps_rooms
     assert not parse(ROW).parsed_file.keeps_rooms
+
+
+def test_cross_listed_class_has_the_ids_of_its_members():
+    from_file = Registrar().read("CRN,Course,Section,Hours,Room\n71,Law,A,Mo 8-10,plain\n72,Art,A,Mo 8-10,plain\n")
+    from_file = with_list_choices(from_file, cross_listed=True, keep_rooms=False)
+    row = ROW | {"cross_list": "G1"}
+    from_rows = parse(row | {"program": " Law ", "id": 71}, row | {"id": 72}).parsed_file
+    for [request] in (from_file.requests, from_rows.requests):
+        assert (request.names, request.member_ids) == (("Art A", "Law A"), ("72", "71"))
