@@ -30,7 +30,7 @@ def corrections_for_exceptions(
     keeps_name: bool,
     handed_over: Collection[Occurrence] = (),
 ) -> Iterator[CorrectPlacements]:
-    """Yield a correction for the name, one for the cancellations, and one for each move, which may find no room.
+    """Yield corrections for the name, the enrollments, the cancellations and each move, which may find no room.
 
     `section_times` are the weekly hours of all new bookings of the section. `shared` are the meetings that `new` takes
     over from other bookings, which stay as they are. `handed_over` are moved meetings that other rows book.
@@ -45,6 +45,9 @@ def corrections_for_exceptions(
     booked = Series.of(new.requirements, calendar)
     other_parts = section_times - Times.of(new.requirements.hours)
     since = str(first_day or "")
+    enrollments = tuple((end, seats) for end, seats in old.requirements.earlier_seats if end > since)
+    if enrollments and old.requirements.seats == new.requirements.seats:  # it was changed from a coming date on
+        yield exact_correction(amendment, new.requirements, new.requirements._replace(earlier_seats=enrollments))
     actual = frozenset(meeting for meeting in booked.meetings if str(meeting.day) >= since)
     if is_booked_by_date(old.requirements) or not booked.pattern:
         edited = _edited_dates(old.requirements, actual, other_parts, calendar, since)
@@ -86,9 +89,9 @@ def _edited_series(
         # An exception would otherwise follow its meeting into every part of a divided class.
         own = {key: value for key, value in series.exceptions.items() if not _is_during(key, other_parts, calendar)}
         series = replace(series, exceptions=own)
-    if new.hours != old.hours:
-        series = series.with_hours(new.hours, ALWAYS)
     days = Series.of(new, calendar).days
+    if new.hours != old.hours:  # the new weekday may be outside the old range
+        series = replace(series, days=series.days | days).with_hours(new.hours, ALWAYS)
     series = series.without_days(series.days - days).with_days_added(days)
     originals = series.moved_meetings
     return {meeting: originals.get(meeting) for meeting in series.meetings}

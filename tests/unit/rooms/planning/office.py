@@ -47,10 +47,11 @@ class Office:
         outcome = run_command(*words)
         assert outcome.status == 0, outcome
 
-    def send(self, rows, *options, faculty=1):
+    def send(self, rows, *options, header=HEADER):
         """Import a list, check that repeating it logs nothing, and return what happened to each row."""
-        Path("list.csv").write_text(HEADER + rows)
-        words = "import", "list.csv", "--faculty", faculty, "--yes", "-o", "json", *options
+        Path("list.csv").write_text(header + rows)
+        faculty = () if "Faculty" in header else ("--faculty", 1)
+        words = "import", "list.csv", *faculty, "--yes", "-o", "json", *options
         self.results = run_command(*words).rows
         seq = self.campus.history.seq
         repeated = run_command(*words)

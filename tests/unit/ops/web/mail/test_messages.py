@@ -262,3 +262,14 @@ def test_message_about_several_changes_names_all_their_authors(campus):
     amendments, sender = (Amendment(1, "Calculus", seats=7),), OLGA._replace(name="Berta")
     campus.do(CorrectPlacements("seats", TERM, OPERATOR, "enrollment", amendments=amendments, attribution=sender))
     assert "Changed by Olga Núñez, Berta." in lines_of(campus.mail()[FACULTY])
+
+
+@pytest.mark.parametrize("needs_approval", [True, False])
+def test_faculty_hears_of_a_requesters_cancellation_only_after_an_approval(campus, needs_approval):
+    campus.ask(room="Ceiba" if needs_approval else "Booth")
+    if needs_approval:
+        campus.answer()
+    campus.mail()
+    campus.run(Release("Thesis defense", 1, FACULTY, "ill", attribution=Attribution("Ana", PROXY, role="requester")))
+    subjects = {name: draft.subject for name, draft in campus.mail().items()}
+    assert subjects == ({FACULTY: "Room booking cancelled: Thesis defense"} if needs_approval else {})

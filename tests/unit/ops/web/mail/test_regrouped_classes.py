@@ -184,3 +184,14 @@ def test_reversed_replacement_sends_no_mail(term, monkeypatch):
     parts = row(hours="Tu 8-10", students=40), row(hours="Th Fr 8-10", room="Large", students=40)
     assert term.send(*parts, status=1) == {}
     assert "Released" in term.events.values()
+
+
+def test_instructor_hears_of_a_new_part_although_the_other_part_loses_its_instructor(term):
+    term.send(TUESDAY)
+    assert TO_BO in term.send(row(hours="Tu 8-10", account=""), row(hours="Fr 8-10", room="Large", account=BO))
+
+
+@pytest.mark.parametrize(("first_account", "recipients"), [(ANA, [TO_BO]), ("", [])])
+def test_first_instructor_of_a_part_is_news_only_if_its_section_had_one(term, first_account, recipients):
+    term.send(row(hours="Tu 8-10", account=first_account), row(hours="Th 8-10", room="Large", account=""))
+    assert list(term.send(TUESDAY, row(hours="Th 8-10", room="Large", account=BO))) == recipients
