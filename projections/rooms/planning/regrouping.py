@@ -101,13 +101,14 @@ class Regrouping:
 
     def _identify_sections(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> None:
         """Record each item's sections. A booking's are named as in the list, which may rename or transfer them."""
-        rows_by_id, by_name = defaultdict[object, list[ListRow]](list), defaultdict[str, list[ListRow]](list)
+        by_id = defaultdict[str, list[tuple[ListRow, Section]]](list)
+        by_name = defaultdict[str, list[ListRow]](list)
         for row in rows:
             self._sections[row] = sections_of(row)
-            rows_by_id[self._ids.stable_id(row)].append(row)
+            for section, row_id in self._stable_ids(row):
+                by_id[row_id].append((row, section))
             for name in row.names:
                 by_name[name].append(row)
-        rows_by_id.pop(None, None)
         successors = defaultdict[Section, set[Section]](set)
         for booking in bookings:
             for position, section in enumerate(sections_of(booking)):
@@ -119,16 +120,24 @@ class Regrouping:
                     is_other = row.names[0] == booking.names[0] and self._ids.are_different_sections(row, booking)
                     if position > 0 or (_meetings(row).overlaps(_meetings(booking)) and not is_other):
                         successors[section].add(self._sections[row][row.names.index(section[1])])
-                same_id = rows_by_id.get(self._ids.stable_id(booking), []) if position == 0 else []
+                same_id = by_id.get(booking.origin.row_id, []) if position == 0 else []
                 # An id that several sections share identifies none.
-                if all(row.names[0] == same_id[0].names[0] for row in same_id):
-                    for row in same_id:
+                if len({name for _, (_, name) in same_id}) == 1:
+                    for row, renamed in same_id:
                         if _meetings(row).overlaps(_meetings(booking)) or is_renamed(row, booking, has_stable_id=True):
-                            successors[section].add(self._sections[row][0])
+                            successors[section].add(renamed)
         new_names = {section: min(found) for section, found in successors.items() if len(found) == 1}
         for booking in bookings:
             self._sections[booking] = [new_names.get(section, section) for section in sections_of(booking)]
         self._sections |= {row.booking: self._sections[row] for row in rows if row.booking}
+
+    def _stable_ids(self, row: ListRow) -> list[tuple[Section, str]]:
+        """Return a row's sections with their stable ids. An id that its members share counts for the first."""
+        row_ids = row.origin.row_id, *row.request.member_ids[1:]
+        sections: dict[str, Section] = {}
+        for row_id, section in zip(row_ids, self._sections[row], strict=False):
+            sections.setdefault(row_id, section)
+        return [(section, row_id) for row_id, section in sections.items() if self._ids.is_stable(row_id)]
 
     def _link(self, row: ListRow, booking: TermBooking) -> None:
         self._links[row][booking] = None

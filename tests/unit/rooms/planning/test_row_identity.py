@@ -338,3 +338,10 @@ def test_after_the_term_only_a_whole_term_import_changes_meetings(registrar):
     assert (registrar.seq, [row.conflict for row in preview.rows]) == (seq, [Conflict.TERM_OVER] * 2)
     registrar.send("Art,A,80,Mo 8-10,", since=WHOLE_TERM, releases_missing=True)
     assert registrar.rooms()[0] == "Art A 80 MO 08 large" and "Law A" not in registrar.names()
+
+
+def test_renamed_course_that_joins_a_class_is_recognized_by_its_crn(office):
+    header = "Course,Section,CRN,Hours,Room\n"
+    office.send("Music,1,70002,Mo 8-10,Large", header=header)
+    office.send("Art,1,70001,Mo 8-10,Large\nMusicology,1,70002,Mo 8-10,Large", "--cross-listed", header=header)
+    assert office.times("Music", 3) == ["Mo 8"]
