@@ -31,6 +31,9 @@ DATE_FEATURES = "holiday", "dates in breaks", "only coming dates"
 SPELLINGS = "", RANGE, SINGLE_DATES, SINGLE_DATES, MIXED
 EDIT_WEIGHTS = {"resize": 3, "reschedule": 3, "move_meeting": 3, "cancel": 2, "hand_over": 1, "change_hours": 1}
 """The edits of a history in which lists and edits alternate."""
+ROW_EDITS = "clock", "clock", "faculty", "faculty", "divide", "member", "drop", "same field"
+RISKY_ROW_EDITS = {"reschedule": ("faculty", "faculty", "same field"), "resize": ("clock", "divide", "same field")}
+"""The changes of a row that are most likely to lose each kind of edit."""
 COLUMN_OF_EDIT = {"resize": "Students", "hand_over": "accounts", "move_meeting": "Room", "move_room": "Room"}
 WEIGHTS_BY_FEATURE = {
     "API": {"import_rows": 2, "resize_by_api": 0.5, "hold": 1},
@@ -71,6 +74,16 @@ class Generator:
         if "dates" in self.features:
             self.features.update(self._some(DATE_FEATURES, 0.5))
             self.columns = list(dict.fromkeys((*self.columns, "Weeks", "Dates")))
+        if "alternating edits" in self.features:
+            self._favor_replacements()
+
+    def _favor_replacements(self):
+        """Give the lists what it takes to divide, combine and transfer classes, and leave rooms free for that."""
+        self.columns = list(dict.fromkeys((*self.columns, *self._some(("Room", "CRN"), 0.8))))
+        self.options = sorted({*self.options, *self._some(("--keep-rooms", "--cross-listed"), 0.6)})
+        self.rows = self.rows[:3]
+        for row in self.rows:
+            row["Students"] = self.random.choice((20, 25))
 
     def next_time(self):
         hours = self.random.choice((0.1, 0.1, 1, 2, 22, 25, 48, 120, 168))
@@ -185,7 +198,7 @@ class Generator:
         own = [row for row in self.rows if section_of_row(row) == section]
         if not own:
             return
-        edit = self.random.choice(("clock", "clock", "faculty", "faculty", "divide", "member", "drop", "same field"))
+        edit = self.random.choice(ROW_EDITS + 2 * RISKY_ROW_EDITS.get(self.last_step["kind"], ()))
         if edit == "clock":
             clock = self.random.choice(("8-10", "9-11", "10-12"))
             for row in own:

@@ -5,7 +5,10 @@ from __future__ import annotations
 from pkgutil import resolve_name
 from unittest.mock import patch
 
+from projections.rooms.commands import Amendment
+from projections.rooms.domain.series import Series
 from projections.rooms.planning.comparison_results import Conflict, RowComparison
+from projections.rooms.planning.dry_run import NO_CORRECTION
 from projections.rooms.planning.row_changes import HOURS, SEATS
 
 MUTANTS = {}
@@ -86,12 +89,14 @@ def forgets_a_rescheduled_meeting_in_a_replacement(carry_over, *arguments, **opt
 
 
 @mutant("replacements.corrections_for_exceptions")
-def drops_a_meeting_in_a_replacement(carry_over, *arguments, **options):
-    for correction in carry_over(*arguments, **options):
-        if _is_rescheduling(correction):
-            yield correction._replace(amendments=(correction.amendments[0]._replace(dates=None, cancels=True),))
-        else:
-            yield correction
+def drops_a_meeting_in_a_replacement(carry_over, old, new, *arguments, **options):
+    corrections = list(carry_over(old, new, *arguments, **options))
+    if not corrections:  # the fault is harder to see beside a cancelled or rescheduled meeting
+        return []
+    last_day = Series.of(new.requirements, new.calendar).meetings[-1].day
+    cancellation = Amendment(new.faculty_id, new.transaction_id, cancels=True)
+    periods = (new.meetings & new.calendar.days(last_day, last_day)).periods()
+    return [*corrections, NO_CORRECTION._replace(amendments=(cancellation,), at=periods)]
 
 
 def _is_rescheduling(correction):
