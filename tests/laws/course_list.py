@@ -76,10 +76,6 @@ def times_in_breaks(rows, holidays):
     return found
 
 
-def is_short(row):
-    return len({day.isocalendar().week for day, _, _ in times_of_row(row)}) <= 3
-
-
 def overlap(one, other):
     """Return whether two rows meet at the same time."""
     pairs = product(times_of_row(one), times_of_row(other))
@@ -119,6 +115,8 @@ class CourseList(NamedTuple):
         sections = {}
         for row in self.rows:
             cells = {column: row.get(column, "") for column in self.columns}
+            if "Dates" in cells:  # a row with neither dates nor weeks then meets in every week
+                cells.setdefault("Weeks", "")
             if cells.get("Status") != "Cancelled":
                 sections.setdefault(section_of_row(cells), []).append(cells)
         return sections

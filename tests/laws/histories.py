@@ -81,14 +81,21 @@ class History:
         # After a success the search continues where it was. It ends after a whole round without one.
         remaining = len(candidates := list(_smaller_histories(self.steps)))
         while remaining:
-            other = type(self)(self.story.empty_campus, allows_known_faults=self.allows_known_faults)
-            other.replay(candidates[position % len(candidates)], self.laws.keys() & {law})
-            if other.failure and other.failure.is_like(self.failure):
+            steps = candidates[position % len(candidates)]
+            # One law is quick to check, but an exception to another may end the history before the failure.
+            other = self._fail_again(steps, {law}) and self._fail_again(steps, {law, "twice", "effect"})
+            if other:
                 smallest = other
                 remaining = len(candidates := list(_smaller_histories(smallest.steps)))
             else:
                 position, remaining = position + 1, remaining - 1
         return smallest
+
+    def _fail_again(self, steps, laws):
+        """Return the history of these steps if it fails like this one."""
+        other = type(self)(self.story.empty_campus, allows_known_faults=self.allows_known_faults)
+        other.replay(steps, [law for law in self.laws if law in laws])
+        return other if other.failure and other.failure.is_like(self.failure) else None
 
     def _play(self, step, laws):
         try:

@@ -13,6 +13,7 @@ from tests.laws.course_list import CourseList, times_in_breaks, times_of_row
 from tests.laws.edits import Edits, read_facts
 from tests.laws.free_rooms import WITH_COMPUTERS
 from tests.laws.memory_server import crashing_after
+from tests.laws.short_courses import find_short_courses
 from tests.laws.timetable import (
     ASPECTS,
     DETAILS,
@@ -56,6 +57,7 @@ class Story:
     - `earlier_rows`: by section, all rows that it ever had
     - `waived_rooms`: by section, the rooms that its rows named when a list began to keep rooms, and still name
     - `unfinished`: the sections whose latest list had a refused row, or was undone
+    - `short_courses`: the sections that ever had a row which counts as an exam
     - `taught`: the sections that ever had an instructor, each with its faculty
     """
 
@@ -64,6 +66,7 @@ class Story:
         self.rows, self.options, self.kinds = {}, {}, {}
         self.pending = defaultdict(set)
         self.edits = Edits()
+        self.short_courses = set()
         self.displaced = defaultdict(set)
         self.earlier_rows = defaultdict(list)
         self.cancelled, self.moved, self.undoable = [], set(), {}
@@ -139,6 +142,7 @@ class Story:
 
     def _record_list(self, change, listed):
         former_edits = deepcopy(self.edits)
+        self.short_courses |= find_short_courses(self, listed)
         self.unfinished -= listed.sections.keys()
         if any(row["change"] in ("unplaced", "conflicting") for row in change.outcome.rows):
             self.unfinished |= listed.sections.keys()
@@ -218,6 +222,9 @@ class Change:
 
     def brings_back(self, meeting):
         """Return whether a cancelled meeting takes place after this step, possibly at the series' new hours."""
+        rows = self.sent_list.sections.get(meeting.section, []) if self.sent_list else []
+        if any(meeting.time in times_of_row(row) for row in rows):  # another meeting on its day is a further one
+            return self.has(meeting)
         had_day, has_day = (any(each[:2] == meeting[:2] for each in side) for side in (self.before, self.after))
         return self.has(meeting) or (has_day and not had_day)
 

@@ -31,10 +31,11 @@ def _(case):
     meetings = case.change.coming(case.after)
     edited = case.change.facts_before[case.subject][0]
     needs = any(row.get("Needs") for row in case.class_rows)
-    has_grown = max(each.size for each in meetings) > max(edited.size, edited.seats)
-    if has_grown or (needs and set(edited.rooms) - WITH_COMPUTERS):
-        return True
     new_times = {each.time for each in meetings} - {each.time for each in case.before}
+    size = max(each.size for each in meetings)
+    is_too_small = size > edited.seats and (new_times or size > edited.size)
+    if is_too_small or (needs and set(edited.rooms) - WITH_COMPUTERS):
+        return True
     occupied = [*case.change.before, *case.change.after]
     free = free_rooms(case.change, new_times, occupied, ignored=case.sections, is_lab="Lab" in edited.rooms)
     return not free.issuperset(edited.rooms)

@@ -101,9 +101,13 @@ class Case:
 
     @property
     def has_unchanged_booking(self):
-        """Whether one of the section's bookings stayed as it was, or the section still has no coming meeting."""
-        old = {each._replace(rooms=()) for each in self.change.coming(self.before)}
-        new = {each._replace(rooms=()) for each in self.change.coming(self.after)}
+        """Whether the class, or one of its bookings, stayed as it was. Another row may have taken its room."""
+
+        def meetings_of_class(timetable):
+            return {each._replace(rooms=()) for each in self.change.coming(timetable) if each.section in self.sections}
+
+        old = meetings_of_class(self.change.before)
+        new = meetings_of_class(self.change.after)
         return old == new or {each.number for each in old} - {each.number for each in old ^ new}
 
     @property

@@ -5,8 +5,9 @@ from __future__ import annotations
 from itertools import combinations
 
 from tests.laws.campus import SEATS
-from tests.laws.course_list import changed_aspects, is_short, overlap, times_of_row
+from tests.laws.course_list import changed_aspects, overlap, times_of_row
 from tests.laws.exceptions.table import allows
+from tests.laws.short_courses import find_short_courses, has_last_weeks, has_only_short_rows, is_short
 from tests.laws.story import UNDOS
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of, week_of
 
@@ -106,7 +107,7 @@ def _(case):
 
 
 @allows(
-    "named past twice cancelled edits",
+    "named past twice cancelled edits mail effect last_list",
     "without its CRN, a row with a new faculty and new times is another section",
     ends_history=True,
 )
@@ -235,15 +236,20 @@ def _(case):
     skips_section=True,
 )
 def _(case):
-    listed = case.listed.sections if case.listed else {}
+    story = case.story
     name = case.section.removesuffix(" exam")
-    are_short = [is_short(row) for row in (*listed.get(name, ()), *case.story.earlier_rows[name])]
-    is_mixed_up = f"{name} exam" in (*listed, *case.story.rows) or not all(are_short) or (listed and not case.rows)
-    is_mixed_up = is_mixed_up or (listed and any(not case.booking_before(each).origin for each in case.before))
-    has_only_short_rows = (
-        listed and "Date" not in case.columns and all(is_short(row) for rows in listed.values() for row in rows)
-    )
-    return (any(are_short) and is_mixed_up) or (has_only_short_rows and not case.rows)
+    short_courses = set(story.short_courses)
+    if case.listed and case.listed.kind == "classes":
+        if not case.rows and has_only_short_rows(case.listed) and not has_last_weeks(story, case.listed):
+            return True  # the whole list counts as one of exams
+        short_courses |= find_short_courses(story, case.listed)
+    if name not in short_courses:
+        return False
+    # That matters only if the section has an exam, weekly meetings or a booking by hand, or has left the list.
+    has_exam = f"{name} exam" in story.rows or case.listed_rows(f"{name} exam")
+    if has_exam or not all(map(is_short, (*case.listed_rows(name), *story.earlier_rows[name]))):
+        return True
+    return case.listed and not (case.rows and all(case.booking_before(each).origin for each in case.before))
 
 
 @allows("last_list", "sections stay combined until their rows separate them")

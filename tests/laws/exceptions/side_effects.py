@@ -8,7 +8,7 @@ from itertools import combinations, permutations
 from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
 from projections.rooms.domain.meeting_times import hour_texts
 from tests.laws.campus import TERM
-from tests.laws.course_list import WEEKDAYS, overlap
+from tests.laws.course_list import WEEKDAYS, overlap, times_of_row
 from tests.laws.edits import HOURS, NEW_BOOKINGS
 from tests.laws.exceptions.case import states_weeks
 from tests.laws.exceptions.table import allows
@@ -195,6 +195,9 @@ def _(case):
 
 @allows("twice", "a part that was moved by hand may overlap another part")
 def _(case):
+    one, other = case.subject
+    if one.time == other.time and (case.section, *one.time) in case.story.moved:
+        return False  # the row must match that meeting
     has_edited_times = any(fact.aspect in (TIME, HOURS) for fact, _ in case.edits)
     return case.rows[1:] and has_edited_times and not case.shares_room
 
@@ -263,12 +266,12 @@ def _(case):
     earlier = case.story.undoable.get("import")
     if not (case.listed and earlier) or case.story.now - earlier.now >= timedelta(hours=12):
         return False
-    # Neither the order of the rows nor a repeated row makes another list.
-    old, new = (
-        {(row["Course"], row["Hours"], row.get("Students")) for row in each.rows}
-        for each in (earlier.listed, case.listed)
-    )
-    return old == new and earlier.listed.options == case.options
+
+    def requests_of(listed):  # the order and the division of the rows make no other list
+        rows = [row for rows in listed.sections.values() for row in rows]
+        return {(row["Course"], row.get("Students"), time) for row in rows for time in times_of_row(row)}
+
+    return requests_of(earlier.listed) == requests_of(case.listed) and earlier.listed.options == case.options
 
 
 @allows("undo", "a restored meeting that lacked a room or seats may get them")
