@@ -103,7 +103,7 @@ def _edited_dates(
     """Like `_edited_series`, if either booking lists its dates."""
     origin = Origin.from_stored(old.origin)
     edits = MeetingEdits.between(origin.times, old, calendar, since) if origin else None
-    if origin is None or edits is None or edits.are_new_times(origin.times, old):
+    if origin is None or edits is None or edits.are_new_times(origin.times, old, listed):
         return dict.fromkeys(listed)
     foreign = {meeting for meeting in edits.imported - listed if _is_during(meeting, other_parts, calendar)}
     foreign |= {meeting for meeting, original in edits.originals.items() if original in foreign}

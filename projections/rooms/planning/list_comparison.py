@@ -32,7 +32,7 @@ from projections.rooms.planning.row_changes import (
     RowMerger,
 )
 from projections.rooms.planning.row_comparer import RowComparer
-from projections.rooms.planning.row_dates import is_short_event
+from projections.rooms.planning.row_dates import is_over, is_short_event
 from projections.rooms.planning.row_identity import RowIds
 from projections.rooms.planning.row_pairing import ListRow, RowPairing
 from projections.rooms.planning.section_spelling import with_known_spellings
@@ -245,6 +245,7 @@ class ListComparison:
             comparison = compared[row.index]
             if bookings := {*row.former, *comparison.former} - {comparison.booking}:
                 replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)
+        running_sections = self._running_sections(rows) if replaced else set()
         for group in connected_groups(replaced):
             bookings_in_force = list({each: None for row in group for each in replaced[row] if each.is_active})
             is_corrected = any(map(self._merger.corrected_fields, bookings_in_force))
@@ -252,6 +253,8 @@ class ListComparison:
             # A part that is over needs no request, and must not stop the others.
             past = [row for row in group if compared[row.index].conflict == Conflict.TERM_OVER]
             going_on = {booking for row in group if row not in past for booking in replaced[row]}
+            if all(row.names in running_sections for row in past):  # nor is it a conflict if its booking is over too
+                going_on.update(each for each in bookings_in_force if not self._merger.has_coming_meetings(each))
             for row in past if going_on.issuperset(bookings_in_force) else ():
                 compared[row.index] = RowComparison(row.request, replaced[row][0])
             conflict = next(filter(None, (compared[row.index].conflict for row in group)), None)
@@ -271,6 +274,14 @@ class ListComparison:
                     compared[row.index] = self._comparer.report_conflict(
                         row, conflict, replaced[row], comparison.changes
                     )
+
+    def _running_sections(self, rows: Sequence[ListRow]) -> set[tuple[str, ...]]:
+        """Return the names of the rows that have coming meetings, if the term is running."""
+        calendar = self._term.calendar
+        today = date_scope(calendar, self._options.since).first
+        if calendar is None or today is None:
+            return set()
+        return {row.names for row in rows if not is_over(row.origin.times, calendar, today)}
 
     def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
         """Add a row to `awaiting_rooms` or `origin_updates`, if it belongs there."""

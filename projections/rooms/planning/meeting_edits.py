@@ -68,12 +68,12 @@ class MeetingEdits:
         pairs = self._pair_within_weeks(self.added, self.removed)
         return pairs | pair_meetings(self.added.difference(pairs), self.removed.difference(pairs.values()))
 
-    def are_new_times(self, imported: Requirements, current: Requirements) -> bool:
-        """Return whether the booking as a whole got other times, as opposed to some of its meetings."""
+    def are_new_times(self, imported: Requirements, current: Requirements, listed: Meetings) -> bool:
+        """Return whether the booking as a whole got other times, which cannot merge with the `listed` meetings."""
         if not (self.added and self.removed):
             return False
-        if is_short_event(imported) and is_short_event(current):  # an exam that was moved
-            return True
+        if is_short_event(imported) and is_short_event(current):
+            return not self.removed <= listed  # the row may have moved the same exam
         # New weekly hours recur until the end, and the hours that they replace do not come back.
         kept = _last_meetings(self.imported & self.booked)
         recurring = _recurring_hours(self.added)

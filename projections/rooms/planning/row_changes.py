@@ -13,7 +13,7 @@ from projections.rooms.domain.meeting_times import Hours, hours_overlap, is_week
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.planning.meeting_edits import (
     MeetingEdits,
@@ -124,7 +124,8 @@ class RowMerger:
             return None
         if is_booked_by_date(current):
             edits = MeetingEdits.between(imported, current, self._term.calendar, self._effective_from)
-            return None if edits is None or edits.are_new_times(imported, current) else edits
+            meetings = edits.meetings_of(row.origin.times) if edits and row else frozenset()
+            return None if edits is None or edits.are_new_times(imported, current, meetings) else edits
         if row is None or self._differing_times(stated_times(current), imported, booking):
             return None
         # Rows for single dates can arrive as weeks. The series then becomes a list, if it has a moved meeting.
@@ -209,7 +210,7 @@ class RowMerger:
         fields = set(self._differing_times(self._regular_times(booking), imported.times, booking))
         if DATES in fields and not _is_series(current.times):
             fields.add(HOURS)
-        if current.seats != imported.seats:
+        if current.seats != imported.seats or self._has_enrollment_for_some_dates(booking):
             fields.add(SEATS)
         # A substitute whose meetings are over is no longer a correction.
         fit = booking.outcome.fit
@@ -227,6 +228,15 @@ class RowMerger:
             fields.add(ROOM)
         details = set(current.details) ^ set(imported.details)
         return fields | {DETAILS + name for name, _ in details if _is_listed_detail(name, booking)}
+
+    def _has_enrollment_for_some_dates(self, booking: TermBooking) -> bool:
+        """Only later days count, because imports and their undos leave other enrollments on those until today."""
+        current = booking.outcome.fit
+        today = self._effective_from
+        if not current.earlier_seats or self._term.calendar is None or today in ("", WHOLE_TERM):
+            return False
+        days = (meeting.day for meeting in booked_meetings(current.times, self._term.calendar))
+        return any(current.seats_on(day) != current.seats for day in days if str(day) > today)
 
     def pending_fields(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> list[str]:
         """Return those of the row's changed fields in which the booking does not have the row's value yet."""

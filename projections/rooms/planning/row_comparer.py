@@ -12,7 +12,7 @@ from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requested_dates import has_past_meeting
+from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.planning.comparison_results import Conflict, RowComparison
@@ -20,6 +20,7 @@ from projections.rooms.planning.cross_listed_rows import merge_cross_listed_rows
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.inherited_values import with_kept_values, with_origin
+from projections.rooms.planning.meeting_edits import listed_meetings, with_meetings
 from projections.rooms.planning.regrouping import (
     is_part_of,
 )
@@ -216,6 +217,8 @@ class RowComparer:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
         corrected = merger.corrected_fields(booking)
+        if merger.meeting_edits(booking, row):
+            corrected -= {HOURS, DATES}
         # A short course or a list of dates gets its dates and hours together.
         if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
             corrected.add(DATES)
@@ -334,6 +337,8 @@ class RowComparer:
             if not has_new_times:  # a new enrollment does not revive a class that was cancelled
                 return RowComparison(row.request, booking)
             if self._options.replaces is None and not self.list_overrides_booking(row):
+                if request := self._request_for_added_dates(row, booking):
+                    return RowComparison(request, changes=changes)
                 return self.report_conflict(row, Conflict.RELEASED, [booking], changes)
         elif self._overlapping_manual_bookings(row):
             if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
@@ -352,6 +357,21 @@ class RowComparer:
         if not fields or (is_dismissed and not has_new_times):
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
+
+    def _request_for_added_dates(self, row: ListRow, booking: TermBooking) -> ImportedRequest | None:
+        """Return a request for the dates that a row adds to a booking which ended with its cancelled meetings."""
+        calendar = self._term.calendar
+        if calendar is None or not is_single_date(booking.origin.times) or self._overlapping_manual_bookings(row):
+            return None
+        cancelled = listed_meetings(booking.origin.times, calendar)
+        listed = listed_meetings(row.origin.times, calendar)
+        added = listed_meetings(row.origin.times, calendar, self._options.since) - cancelled
+        # Releasing several meetings at once cancels the class itself.
+        is_class_released = len(cancelled) > 1 and booking.outcome.released_seq
+        if is_class_released or not added or not cancelled <= listed:
+            return None
+        request = self._new_request(row, [booking])
+        return request._replace(fit=with_meetings(request.fit or ANY, added, calendar))
 
     def _compare_misread_row(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row that an earlier release denied under another name, or took for a repetition of another row."""

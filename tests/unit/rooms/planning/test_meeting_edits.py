@@ -120,3 +120,23 @@ def test_running_series_gets_a_date_in_a_break(office):
     office.advance(3)
     assert office.send(ranged("Art", "Mo 8-10", (1, 9)) + dated("Art", "Mo 8-10", [8])) == ["changed"]
     assert [office.times("Art", week) for week in (2, 4, 6, 8)] == [["Mo 8"], [], ["Mo 14"], ["Mo 8"]]
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True])
+def test_row_adds_a_date_to_its_only_meeting_which_was_edited(office, is_cancelled):
+    office.send(dated("Art", "Mo 8-10", [4]))
+    if is_cancelled:
+        office.cancel("Art", day(4))
+    else:
+        office.reschedule("Art", day(4), f"{day(4)} 14-16")
+    assert office.send(dated("Art", "Mo 8-10", [6])) == ["conflicting"]
+    assert office.send(dated("Art", "Mo 8-10", [4, 6])) == ["changed"]
+    assert [office.times("Art", week) for week in (4, 6)] == [[] if is_cancelled else ["Mo 14"], ["Mo 8"]]
+
+
+def test_enrollment_of_one_meeting_conflicts_until_it_is_over(office):
+    office.send(ranged("Art", "Mo 8-10"))
+    office.run("change", office.booking("Art", day(4)).transaction_id, "--seats", 45, "--on", day(4))
+    assert office.send(ranged("Art", "Mo 8-10", students=21)) == ["conflicting"]
+    office.advance(5)
+    assert office.send(ranged("Art", "Mo 8-10", students=21)) == ["changed"]

@@ -114,3 +114,11 @@ def test_finished_part_of_a_section_is_accepted(office, last_week):
     office.run("release", office.booking("Art", day(10)).transaction_id, "--faculty", 1, "--reason", "test")
     office.send(rows, KEEP)
     assert [result["status"] for result in office.results] == ["ACCEPTED", "CANCELED"]
+
+
+def test_finished_part_is_no_conflict_when_its_section_changes_its_faculty(office):
+    header = "Faculty,Course,Section,Hours,Weeks\n"
+    rows = "1,Law,1,Fr 8-10,\n{0},Art,1,Mo 8-10,1-4\n{0},Art,1,Th 8-10,5-10"
+    office.send(rows.format(1), header=header)
+    office.advance(6)
+    assert office.send(rows.format(2), header=header) == ["unchanged", "unchanged", "changed"]
