@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
+from ops.services.imports.term_for_import import read_import_history
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.domain.name_matching import name_key
@@ -17,7 +18,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.history.booking import Booking
-from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_short_event
 
@@ -89,7 +90,7 @@ def _is_booked_whole(requirements: Requirements, named_rooms: set[str], booking:
 def read_booked_sections(history: RequestHistory, term: str) -> BookedSections:
     """Return a term's bookings with meeting times, for `should_divide`."""
     sections = defaultdict[Hashable, list[BookedSection]](list)
-    for booking in history.bookings(term, [CONFIRMED]):
+    for booking in _current_requests(history, term):
         if not booking.requirements.hours:
             continue
         origin = booking.origin or Origin.of(booking.requirements)
@@ -99,6 +100,16 @@ def read_booked_sections(history: RequestHistory, term: str) -> BookedSections:
         for key in _lookup_keys(booking.faculty_id, (origin.name or name, *further_names), origin):
             sections[key].append(section)
     return sections
+
+
+def _current_requests(history: RequestHistory, term: str) -> list[Booking]:
+    """Include those that were denied or released by hand, so that an unchanged list requests nothing for them."""
+    bookings = list(history.bookings(term, (CONFIRMED, DENIED, RELEASED)))
+    imports = read_import_history(history, term)
+    superseded = {*imports.withdrawn, *imports.undone}
+    for booking in bookings:
+        superseded.update(replaced.answered_seq for replaced in booking.replaced_bookings)
+    return [booking for booking in bookings if booking.state == CONFIRMED or booking.answered_seq not in superseded]
 
 
 def _named_rooms(booking: Booking, origin: Origin) -> frozenset[str] | None:

@@ -34,7 +34,7 @@ from ops.services.imports.term_for_import import stored_receipts
 from ops.services.plans import Actor
 from ops.text.import_plans import unrelated_list_warning
 from ops.text.translations import get_translations
-from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, TERM_CLOSED, UNAVAILABLE
+from projections.rooms.commands import ACCEPTED, ACK_TIMEOUT, DENIED, LIMIT_REACHED, TERM_CLOSED, UNAVAILABLE
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportOptions, ListPreview
 
@@ -143,14 +143,14 @@ def _with_room_notes(
     notes = dict(parsed_list.notes)
     for index, request_index in parsed_list.request_index_by_row.items():
         request = parsed_list.parsed_file.requests[request_index]
-        booked_rooms = report.rows[request_index].rooms
-        if request.keeps_room or sum(request.room_counts) != 1 or not booked_rooms:
+        result = report.rows[request_index]
+        if request.keeps_room or sum(request.room_counts) != 1 or result.status not in (ACCEPTED, DENIED):
             continue
         named_rooms = named_room_ids(rows[index], room_finder)
-        if len(named_rooms) == 1 and named_rooms[0] not in booked_rooms:
+        if len(named_rooms) == 1 and named_rooms[0] not in result.rooms:
             note = (
-                f"not booked in {named_rooms[0]}, because it shares a booking with rows that name other rooms; "
-                "move its meetings by hand"
+                f"not booked in {named_rooms[0]}, because it shares a request with rows that name other rooms; "
+                "assign the room by hand"
             )
             notes[index] = [*notes.get(index, ()), note]
     return parsed_list._replace(notes=notes)

@@ -129,3 +129,22 @@ def test_class_stays_whole_if_a_member_has_only_one_row():
     results = send([*rows, rows[0] | {"program": "Art", "hours": "Mo Th 8-10", "room": None}])
     assert rooms(results) == ["Small"] * 3
     assert "not booked in Medium" in results[1].notes[0]
+
+
+def test_unchanged_list_does_not_divide_a_denied_section(campus):
+    others = section("Large", "Medium", program="Art", seats=40)
+    rows = others + section("Medium", "Large", seats=40)
+    send(others)
+    with patch.object(section_list_parser, "should_divide", lambda request, *_: request.program == "Art"):
+        assert send(rows)[-1].status == "DENIED"
+    seq = campus.history.seq
+    result = send(rows)[-1]
+    assert (campus.history.seq, result.status) == (seq, "DENIED")
+    assert "not booked in Large" in result.notes[0]
+
+
+def test_section_is_new_after_its_import_is_undone():
+    rows = section("Small", "Medium")
+    send_whole(rows)
+    assert run_command("undo-import", "--yes").status == 0
+    assert rooms(send(rows)) == ["Small", "Medium"]
