@@ -136,7 +136,9 @@ class CourseList(NamedTuple):
         links = defaultdict(set)
         for name, rows in self.sections.items():
             for row, column in product(rows, ("Room", "Taught with")):
-                links[name].update([(row["Hours"], row[column])] if row.get(column) else ())
+                *days, clock = row["Hours"].split()
+                if row.get(column):
+                    links[name].update((day, clock, row[column]) for day in days or [""])
         return {section} | {name for name in self.sections if links[name] & links[section]}
 
 

@@ -124,8 +124,11 @@ def _is_stated(change, fact):
         return fact.value in change.wanted_times(rows)
     if fact.aspect == HOURS:
         return bool(change.wanted_times(rows)) and TIME not in change.deviations(fact.section)
-    if fact.aspect == ROOM and "--keep-rooms" not in change.sent_list.options:
-        return False
+    if fact.aspect == ROOM and rows:
+        # A move of some meetings into the named room still keeps the others out of it.
+        has_named_room = "--keep-rooms" in change.sent_list.options and ROOM not in change.deviations(fact.section)
+        if not has_named_room:
+            return False
     return {_stated_value(row, fact.aspect) for row in rows} == {fact.value}
 
 

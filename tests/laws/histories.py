@@ -5,7 +5,6 @@ from __future__ import annotations
 import shlex
 import traceback
 from collections import Counter
-from itertools import product
 from random import Random
 from typing import NamedTuple
 
@@ -121,7 +120,7 @@ class History:
         self.story.record(change)
 
     def _judge(self, law, case):
-        if not case.shares_room and any((law, section) in self._skipped for section in case.sections):
+        if not case.shares_room and case.sections & self._skipped:
             return
         for exception in EXCEPTIONS:
             is_allowed = self.allows_known_faults or not exception.is_known_fault
@@ -130,7 +129,7 @@ class History:
                 self._is_over = exception.ends_history
                 if exception.skips_section and case.section:
                     course = case.section.removesuffix(" exam")
-                    self._skipped.update(product(exception.laws, (course, f"{course} exam")))
+                    self._skipped.update((course, f"{course} exam"))
                 return
         self.failure, self._is_over = Failure(law, case.text), True
 

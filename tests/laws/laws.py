@@ -20,6 +20,7 @@ from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.visibility import UNRESTRICTED
 from tests.laws.campus import TERM, run_command
+from tests.laws.course_list import times_of_row
 from tests.laws.edits import MOVES, NEW_BOOKINGS
 from tests.laws.free_rooms import can_be_seated
 from tests.laws.timetable import ROOM, TIME, differences, partners_of, week_of
@@ -109,7 +110,10 @@ def _still_applies(change, fact, meeting):
     rows = change.sent_list.sections.get(fact.section, [])
     is_week_listed = any(week_of(day) == fact.week for day, _, _ in change.wanted_times(rows))
     # New weekly hours absorb a rescheduled meeting that they overlap.
-    return is_week_listed and not any(each.overlaps(*meeting.time) for each in meetings)
+    former_times = {time for row in change.story.rows.get(fact.section, ()) for time in times_of_row(row)}
+    is_retried = TIME in change.story.pending[fact.section]
+    new_meetings = [each for each in meetings if is_retried or each.time not in former_times]
+    return is_week_listed and not any(each.overlaps(*meeting.time) for each in new_meetings)
 
 
 def nothing_is_booked_twice(change):
@@ -249,7 +253,8 @@ def lists_are_complete(change):
     if listed := change.sent_list:
         for section, rows in listed.sections.items():
             has_vanished = change.coming(change.before, section) and not change.coming(change.after, section)
-            if has_vanished and change.wanted_times(rows):
+            weeks = {week_of(day) for day, _, _ in change.wanted_times(rows)}
+            if has_vanished and weeks - change.story.edits.irregular_weeks(section):
                 yield Violation(f"{section} is listed, but has neither a room nor a place under Today", section)
             if change.after_crash is not None:
                 sides = change.before, change.after_crash, change.after

@@ -15,20 +15,22 @@ import pytest
 from ops.lab.scratch_directory import find_free_base_port
 from tests.laws.campus import opened_campus, run_command
 from tests.laws.exam_generator import WEIGHTS, ExamGenerator
+from tests.laws.exceptions import EXCEPTIONS
 from tests.laws.generator import FIXED_SEEDS, KINDS, Generator
 from tests.laws.histories import History
 from tests.laws.spellings import SpellingGenerator, SpellingHistory
 from tests.unit.ops.command import json_lines
 
 SAVED = Path(__file__).parent / "saved"
+UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = range(20)
 SPELLING_SEEDS = range(20)
 
 
-def saved_histories():
-    for path in sorted(SAVED.rglob("*.jsonl")):
-        marks = [pytest.mark.xfail(raises=AssertionError, reason="a known fault")] * (path.parent.name == "unfixed")
-        yield pytest.param(path, id=path.stem, marks=marks)
+def replay_saved(path, *, allows_known_faults=True):
+    history_class = SpellingHistory if path.stem.startswith("spelling-") else History
+    with opened_campus() as campus:
+        return history_class(campus, allows_known_faults=allows_known_faults).replay(json_lines(path.read_text()))
 
 
 def describe_failure(history):
@@ -50,14 +52,28 @@ def play(seed, generator_class=Generator, history_class=History):
         return history.tried, history.accepted, history.exceptions, problem
 
 
-@pytest.mark.parametrize("path", list(saved_histories()))
+@pytest.mark.parametrize("path", sorted(SAVED.glob("*.jsonl")), ids=lambda path: path.stem)
 def test_saved_history(path):
-    steps = json_lines(path.read_text())
-    history_class = SpellingHistory if path.stem.startswith("spelling-") else History
-    with opened_campus() as campus:
-        history = history_class(campus, allows_known_faults=path.parent == SAVED).replay(steps)
+    history = replay_saved(path)
     assert not history.failure, describe_failure(history)
+    steps = json_lines(path.read_text())
     assert history.steps == steps, "a step names a meeting that does not exist, or an exception has ended the history"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", UNFIXED, ids=lambda path: path.stem)
+def test_unfixed_history_fails_at_its_last_step(path):
+    history = replay_saved(path, allows_known_faults=False)
+    assert history.failure, f"the fault is fixed; move its history to {SAVED}"
+    assert not history.failure.is_crash, history.failure
+    assert history.steps == json_lines(path.read_text()), describe_failure(history)
+    pytest.xfail(str(history.failure))
+
+
+@pytest.mark.slow
+def test_every_known_fault_has_an_unfixed_history():
+    excused = {reason for path in UNFIXED for reason in replay_saved(path).exceptions}
+    assert {each.reason for each in EXCEPTIONS if each.is_known_fault} <= excused
 
 
 @pytest.mark.slow

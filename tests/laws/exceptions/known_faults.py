@@ -1,8 +1,14 @@
-"""Behavior that is wrong, and too frequent to leave to chance. `saved/unfixed` has a history for each."""
+"""Behavior that is wrong, but excused so that a history can go on. `saved/unfixed` has a history for each."""
 
 from __future__ import annotations
 
+from itertools import combinations
+
+from projections.rooms.domain.meeting_times import hour_texts
+from tests.laws.course_list import WEEKDAYS
+from tests.laws.edits import HOURS
 from tests.laws.exceptions.table import known_fault
+from tests.laws.timetable import TIME
 
 
 @known_fault("effect", "naming only a class's future instructor again does not bring the handover forward")
@@ -11,3 +17,39 @@ def _(case):
         return False
     own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
     return any(case.booking_before(each).requirements.accounts == (case.step["person"],) for each in own)
+
+
+@known_fault("effect", "editing a list of accounts gives a former substitute no meetings that have no instructor")
+def _(case):
+    if case.kind != "hand_over" or case.step["scope"]:
+        return False
+    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
+    return any(
+        not each.people and case.step["person"] in case.booking_before(each).requirements.accounts for each in own
+    )
+
+
+@known_fault("complete", "the parts of a denied class reach Today one by one")
+def _(case):
+    return "interrupted" in case.text and not any(each.rooms for each in case.before if each.time in case.subject)
+
+
+@known_fault("cancelled", "a weekday that returns to a class has no cancellations")
+def _(case):
+    pattern = hour_texts(case.booking_before(case.subject).requirements.hours)
+    return case.listed and not any(text.startswith(WEEKDAYS[case.subject.day.weekday()].upper()) for text in pattern)
+
+
+@known_fault("mail", "a lecturer gets a mail when their parallel groups swap rooms")
+def _(case):
+    are_parallel = case.has_parallel_rows or any(one.time == other.time for one, other in combinations(case.before, 2))
+    return case.text.startswith("needless") and case.kind.startswith(("swap", "undo_correction")) and are_parallel
+
+
+@known_fault("twice", "a part that was moved by hand may overlap another part")
+def _(case):
+    one, other = case.subject
+    if one.time == other.time and (case.section, *one.time) in case.story.moved:
+        return False  # the row must match that meeting
+    has_edited_times = any(fact.aspect in (TIME, HOURS) for fact, _ in case.edits)
+    return case.rows[1:] and has_edited_times and not case.shares_room

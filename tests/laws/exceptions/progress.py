@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import combinations
 
 from tests.laws.campus import SEATS
@@ -10,16 +11,6 @@ from tests.laws.exceptions.table import allows
 from tests.laws.short_courses import find_short_courses, has_last_weeks, has_only_short_rows, is_short
 from tests.laws.story import UNDOS
 from tests.laws.timetable import DETAILS, PEOPLE, ROOM, SIZE, TIME, partners_of, week_of
-
-
-@allows("effect", "editing a list of accounts gives a former substitute no meetings that have no instructor")
-def _(case):
-    if case.kind != "hand_over" or case.step["scope"]:
-        return False
-    own = [each for each in case.change.before if each.section == case.step["meeting"][0]]
-    return any(
-        not each.people and case.step["person"] in case.booking_before(each).requirements.accounts for each in own
-    )
 
 
 @allows("effect", "a feature that a move has waived stays waived")
@@ -55,6 +46,7 @@ def _(case):
     bookings = [history.booking_by_number(number) for number in {each.number for each in meetings}]
     # Bookings keep the values of the columns that a list omits.
     size = max([case.class_size, *(each.requirements.seats for each in bookings if "Students" not in case.columns)])
+    size = max([size, *(fact.value for fact, _ in case.edits if fact.aspect == SIZE)])
     needs = any(row.get("Needs") for row in rows) or any(each.requirements.needs for each in bookings)
     kinds = {bool(row.get("Labs")) for row in rows}
     kinds |= {bool(each.parameters.labs) for each in bookings if "Labs" not in case.columns}
@@ -99,11 +91,6 @@ def _(case):
 
     booked = minutes(each.time for each in case.change.coming(case.after) if each.day not in case.story.holidays)
     return case.aspect == TIME and case.has_parallel_rows and booked == minutes(case.change.wanted_times(case.rows))
-
-
-@allows("complete", "the parts of a denied class reach Today one by one")
-def _(case):
-    return "interrupted" in case.text and not any(each.rooms for each in case.before if each.time in case.subject)
 
 
 @allows(
@@ -154,11 +141,13 @@ def _(case):
 def _(case):
     if not case.rows or "--release-missing" in case.options:
         return False
-    has_parts = len({each.number for each in case.change.coming(case.before)}) > 1
-    lacks_part = has_parts and {each.time for each in case.change.coming(case.before)} > case.change.wanted_times(
-        case.rows
-    )
-    lacks_part = lacks_part or len({each.number for each in case.change.coming(case.before)}) > len(case.rows)
+    meetings = case.change.coming(case.before)
+    part_count = len({each.number for each in meetings})
+    booked = Counter(each.time for each in meetings)
+    has_further_meetings = booked > Counter(case.change.wanted_times(case.rows))
+    if case.has_parallel_rows:
+        has_further_meetings = booked.keys() > case.change.wanted_times(case.rows)
+    lacks_part = (part_count > 1 and has_further_meetings) or part_count > len(case.rows)
     return lacks_part or case.sections - case.listed.sections.keys()
 
 

@@ -6,10 +6,9 @@ from datetime import timedelta
 from itertools import combinations, permutations
 
 from ops.text.reasons import IMPORT_UNDONE, ROW_MISSING
-from projections.rooms.domain.meeting_times import hour_texts
 from tests.laws.campus import TERM
-from tests.laws.course_list import WEEKDAYS, overlap, times_of_row
-from tests.laws.edits import HOURS, NEW_BOOKINGS
+from tests.laws.course_list import overlap, times_of_row
+from tests.laws.edits import NEW_BOOKINGS
 from tests.laws.exceptions.case import states_weeks
 from tests.laws.exceptions.table import allows
 from tests.laws.story import UNDOS
@@ -147,12 +146,6 @@ def _(case):
     return case.kind != "undo_import"
 
 
-@allows("cancelled", "a weekday that returns to a class has no cancellations")
-def _(case):
-    pattern = hour_texts(case.booking_before(case.subject).requirements.hours)
-    return case.listed and not any(text.startswith(WEEKDAYS[case.subject.day.weekday()].upper()) for text in pattern)
-
-
 @allows("cancelled", "a new parallel group has no cancellations")
 def _(case):
     return case.listed and case.has_parallel_rows
@@ -193,15 +186,6 @@ def _(case):
     return is_new and has_no_predecessor and is_past and not case.shares_room
 
 
-@allows("twice", "a part that was moved by hand may overlap another part")
-def _(case):
-    one, other = case.subject
-    if one.time == other.time and (case.section, *one.time) in case.story.moved:
-        return False  # the row must match that meeting
-    has_edited_times = any(fact.aspect in (TIME, HOURS) for fact, _ in case.edits)
-    return case.rows[1:] and has_edited_times and not case.shares_room
-
-
 @allows("pages", "a closed term needs no decision, even about a meeting that has begun")
 def _(case):
     return case.kind == "close_term" and "is not under Today" in case.text
@@ -221,19 +205,15 @@ def _(case):
 
 @allows("twice", "overlapping rows are parallel groups")
 def _(case):
-    return case.has_parallel_rows and not case.shares_room
+    faculties = set(map(case.story.faculty_of, case.subject))
+    is_one_list = len(faculties) == 1 or case.partners
+    return case.has_parallel_rows and is_one_list and not case.shares_room
 
 
 @allows("twice cancelled", "a section's lab is another class than its lecture")
 def _(case):
     kinds = {bool(row.get("Labs")) for row in (*case.rows, *case.story.earlier_rows[case.section])}
     return "Labs" in case.columns and len(kinds) > 1 and not case.shares_room
-
-
-@allows("mail", "a lecturer's parallel groups may swap their rooms")
-def _(case):
-    are_parallel = case.has_parallel_rows or any(one.time == other.time for one, other in combinations(case.before, 2))
-    return case.text.startswith("needless") and case.kind.startswith(("swap", "undo_correction")) and are_parallel
 
 
 @allows("mail", "one's own action is no news")

@@ -9,8 +9,7 @@ from typing import NamedTuple
 class Exemption(NamedTuple):
     """`applies` takes a `Case`.
 
-    The tester cannot follow a term past an exemption that `ends_history`. One that `skips_section` applies to its
-    section for the rest of the history.
+    The tester cannot follow a term past an exemption that `ends_history`, or a section past one that `skips_section`.
     """
 
     laws: list[str]
