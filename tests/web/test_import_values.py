@@ -92,6 +92,18 @@ def test_columns_chosen_on_the_page_are_kept(browse, site, term, tmp_path):
     assert "Derecho" in page.text("#new")
 
 
+def test_numbers_become_starts_when_their_column_is_chosen(browse, check_look, site, term, tmp_path):
+    open_term(site, term, ROOMS, tmp_path)
+    page = browse("/pedir/lista")
+    preview(page, "Curso,Cupo,Día,Inicio,Duración\nArte,20,Lunes,0930,90\n", term=term)
+    assert "elija «desde»" in page.text("#values")
+    check_look(page, "compact-starts")
+    page.select("Inicio", "from")
+    page.click("Actualizar la vista previa")
+    send(page, "Reservar aula para un grupo")
+    assert [row["hours"] for row in site.rows("allocations", "--term", term)] == [["MO 09:30-11:00"]]
+
+
 def test_values_of_a_room_list_get_meanings_in_its_preview(browse, check_look, term):
     page = browse("/periodos")
     page.fill("#periodo", term)
