@@ -220,7 +220,9 @@ def _with_changed_series(
     target = _stated_series_values(old, amendment, range_fields)
     stated_range(target.first, target.last, calendar)
     if amendment.hours:
-        series = series.with_hours(amendment.hours, scope.times)
+        # An exception also follows its meeting to a weekday that only the new range includes.
+        widened = replace(series, days=series.days | series_days(target, calendar)) if range_fields else series
+        series = replace(widened.with_hours(amendment.hours, scope.times), days=series.days)
     if range_fields:
         old_days = series.days
         series = _with_date_range(series, old, target, range_fields, scope)

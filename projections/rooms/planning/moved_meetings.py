@@ -83,7 +83,7 @@ class MovedMeetings:
             if len(rooms) == 1 and not request.keeps_room:
                 request = request._replace(room=rooms[0], keeps_room=True)
             return comparison._replace(request=request)
-        others = listed_meetings(row.origin.times, self._calendar) - staying
+        others = self._meetings_of(row) - staying
         if others:
             request = request._replace(fit=with_meetings(request.fit or ANY, others, self._calendar))
             return comparison._replace(request=request)
@@ -97,12 +97,17 @@ class MovedMeetings:
             for section in sections_of(booking):
                 self._holders[section, booking.room_counts][meeting] = booking
 
+    def _meetings_of(self, row: ListRow) -> Meetings:
+        """A row for the whole term begins today. Others are booked as they are stated."""
+        times = row.origin.times
+        return listed_meetings(times, self._calendar, "" if times.weeks or times.first else self._since)
+
     def _find_holders(self, row: ListRow, comparison: RowComparison) -> dict[Occurrence, TermBooking]:
         """Return those meetings of a row that were moved there within another booking of its sections."""
         moved = self._holders.get((sections_of(row)[0], row.request.room_counts))
         if not moved:
             return {}
-        meetings = listed_meetings(row.origin.times, self._calendar)
+        meetings = self._meetings_of(row)
         if comparison.booking is not None:  # what is booked twice already may be a parallel class
             meetings -= booked_meetings(comparison.booking.outcome.hours, self._calendar)
         holders = {}

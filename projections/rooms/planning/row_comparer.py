@@ -441,8 +441,10 @@ class RowComparer:
         self, row: ListRow, comparison: RowComparison, sections: ReleasedSections
     ) -> RowComparison:
         """Book a section that had a booking before from today on, or not at all if its meetings are over."""
-        if comparison.booking is not None or comparison.conflict is not None:
+        if comparison.conflict is not None:
             return comparison
+        if comparison.booking is not None:
+            return self._release_if_over(row, comparison, sections) if comparison.amendment else comparison
         calendar, today = self._term.calendar, parse_date(self._options.since)
         assert calendar is not None
         if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
@@ -462,6 +464,23 @@ class RowComparer:
         if self._is_term_over:
             return self.report_conflict(row, Conflict.TERM_OVER, ())
         return RowComparison(row.request, sections.last_holder(row, bookings))
+
+    def _release_if_over(self, row: ListRow, comparison: RowComparison, sections: ReleasedSections) -> RowComparison:
+        """Release a booking that has not met, if its row now has only meetings that an earlier booking had."""
+        calendar = self._term.calendar
+        today = parse_date(self._options.since)
+        booking = comparison.booking
+        assert calendar is not None and booking is not None
+        has_new_times = any(change.field == TIMES for change in comparison.changes)
+        if not has_new_times or row.classmates or not is_over(row.origin.times, calendar, today):
+            return comparison
+        earlier = sections.bookings_of(row)
+        if not earlier or has_past_meeting(booking.outcome.hours, calendar, today):
+            return comparison
+        holder = sections.last_holder(row, earlier)
+        if not holder.past_times(self._term).overlaps(Times.of(row.origin.times.times)):
+            return comparison
+        return RowComparison(row.request, holder, former=comparison.former, changes=comparison.changes)
 
     def _check_permission(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's booking for its row, if the sender may not make it."""

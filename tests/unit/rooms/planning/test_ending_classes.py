@@ -69,3 +69,13 @@ def test_one_exam_in_the_last_meeting_releases_no_class(office):
     exams = dated("Art", "We 8-10", [10]) + dated("Law", "Fr 8-10", [10]) + dated("Zoology", "Fr 8-10", [10])
     office.send(exams, COMPLETE)
     assert (office.times("Law", 10), office.times("Music", 10)) == (["We 10", "Fr 8"], ["We 12"])
+
+
+def test_class_that_returns_and_then_ends_in_the_past_is_released(office):
+    law = ranged("Law", "Fr 8-10")
+    office.send(law + ranged("Art", "We 8-10"))
+    office.advance(6)
+    office.send(law, COMPLETE)
+    office.send(law + ranged("Art", "We 8-10"))
+    assert office.send(law + ranged("Art", "We 8-10", (1, 4))) == ["unchanged", "changed"]
+    assert [office.times("Art", week) for week in (3, 7)] == [["We 8"], []]

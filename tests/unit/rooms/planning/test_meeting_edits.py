@@ -140,3 +140,17 @@ def test_enrollment_of_one_meeting_conflicts_until_it_is_over(office):
     assert office.send(ranged("Art", "Mo 8-10", students=21)) == ["conflicting"]
     office.advance(5)
     assert office.send(ranged("Art", "Mo 8-10", students=21)) == ["changed"]
+
+
+def test_cancellation_follows_to_a_weekday_that_only_the_new_range_includes(office):
+    office.send(f"Art,1,20,Mo 8-10,{day(1)},{day(5)},")
+    office.cancel("Art", day(5))
+    office.send(ranged("Art", "We 8-10", (1, 7)))
+    assert [office.times("Art", week) for week in (4, 5, 6)] == [["We 8"], [], ["We 8"]]
+
+
+def test_weekly_row_that_includes_a_moved_meeting_begins_today(office):
+    book_and_edit(office, ranged)
+    office.advance(3)
+    office.send(ranged("Art", "Mo 8-10") + ranged("Art", "Mo 14-16"), "--apart")
+    assert [office.times("Art", week) for week in (2, 5, 6)] == [["Mo 8"], ["Mo 8", "Mo 14"], ["Mo 14"]]
