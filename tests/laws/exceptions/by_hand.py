@@ -33,8 +33,11 @@ def _(case):
     needs = any(row.get("Needs") for row in case.class_rows)
     new_times = {each.time for each in meetings} - {each.time for each in case.before}
     size = max(each.size for each in meetings)
-    is_too_small = size > edited.seats and (new_times or size > edited.size)
-    if is_too_small or (needs and set(edited.rooms) - WITH_COMPUTERS):
+    is_replaced = all(each.number != edited.number for each in meetings)
+    is_too_small = size > edited.seats and (new_times or size > edited.size or is_replaced)
+    was_lab = bool(case.booking_before(edited).parameters.labs)
+    has_new_kind = any(bool(row.get("Labs", was_lab)) != was_lab for row in case.rows)
+    if is_too_small or has_new_kind or (needs and set(edited.rooms) - WITH_COMPUTERS):
         return True
     occupied = [*case.change.before, *case.change.after]
     free = free_rooms(case.change, new_times, occupied, ignored=case.sections, is_lab="Lab" in edited.rooms)

@@ -206,7 +206,11 @@ def _(case):
 @allows("twice", "overlapping rows are parallel groups")
 def _(case):
     faculties = set(map(case.story.faculty_of, case.subject))
-    is_one_list = len(faculties) == 1 or case.partners
+    is_one_list = (
+        len(faculties) == 1
+        or case.partners
+        or (case.listed and faculties <= case.listed.covered_faculties(case.section))
+    )
     return case.has_parallel_rows and is_one_list and not case.shares_room
 
 
