@@ -8,6 +8,7 @@ from __future__ import annotations
 import csv
 from collections import defaultdict
 from datetime import date, timedelta
+from functools import cache
 from io import StringIO
 from itertools import product
 from typing import NamedTuple
@@ -26,16 +27,17 @@ ASPECTS_OF_COLUMN = {
 }  # fmt: skip
 
 
+@cache
 def times_of(hours, weeks=""):
     """Return the day, start and end of each meeting at hours such as `Mo We 8-10`, in weeks such as `1-3`."""
     *days, clock = hours.split()
     parts = (text.partition(":") for text in clock.split("-"))
     start, end = (int(hour) * 60 + int(minute or 0) for hour, _, minute in parts)
     if days[0] not in WEEKDAYS:
-        return {(date.fromisoformat(days[0]), start, end)}
+        return frozenset([(date.fromisoformat(days[0]), start, end)])
     numbers = list(map(int, weeks.split("-"))) if weeks else [1, WEEK_COUNT]
     mondays = [FIRST_DAY + timedelta(weeks=week - 1) for week in range(numbers[0], min(numbers[-1], WEEK_COUNT) + 1)]
-    return {(monday + timedelta(WEEKDAYS.index(day)), start, end) for monday in mondays for day in days}
+    return frozenset((monday + timedelta(WEEKDAYS.index(day)), start, end) for monday in mondays for day in days)
 
 
 def times_of_row(row):

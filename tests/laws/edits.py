@@ -59,7 +59,9 @@ class Edits:
         return [(fact, kind) for fact, kind in edits if fact.section in sections and fact.week >= week_of(today)]
 
     def irregular_weeks(self, section):
-        """Return the weeks of a section's cancelled and rescheduled meetings."""
+        """Return the weeks of a section's cancelled and rescheduled meetings. An exam's time is a field instead."""
+        if section.endswith("exam"):
+            return set()
         edits = *self.added.items(), *self.removed.items()
         facts = [fact for fact, kind in edits if kind in SINGLE_MEETINGS]
         return {fact.week for fact in facts if fact.section == section and fact.aspect == TIME}

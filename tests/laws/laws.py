@@ -89,17 +89,25 @@ def cancelled_meetings_stay(change):
 
 
 def edits_stay(change):
-    """Without `--replace`, a list keeps each coming fact that was set by hand."""
-    if not change.sent_list or "--replace" in change.sent_list.options:
+    """A list keeps each coming fact that was set by hand, unless `--replace` overrides it."""
+    if not change.sent_list:
         return
     for fact, kind in sorted(change.story.edits.added.items()):
-        # Nobody chose the room that follows from a closure or a new size, or the values that an undo brings back.
-        is_chosen = kind in MOVES if fact.aspect == ROOM else kind != "undo_correction"
-        if not is_chosen or fact in change.facts_after:
+        if fact in change.facts_after or not _is_protected(change, fact, kind):
             continue
         for meeting in change.coming(change.facts_before.get(fact, ())):
             if _still_applies(change, fact, meeting):
                 yield Violation(f"{meeting} has lost the {fact.aspect} that {kind} gave it", fact.section, fact)
+
+
+def _is_protected(change, fact, kind):
+    if "--replace" in change.sent_list.options:  # it overrides fields, but not the single meetings of a class
+        return fact.aspect == TIME and kind == "reschedule" and change.sent_list.kind == "classes"
+    if fact.aspect != ROOM:
+        return kind != "undo_correction"  # it may bring back an earlier list's value
+    # Nobody chose the room that follows from a closure or a new size, and a move into the row's room obeys the list.
+    named_rooms = {row.get("Room") for row in change.story.rows.get(fact.section, ())}
+    return kind in MOVES and not named_rooms.issuperset(fact.value)
 
 
 def _still_applies(change, fact, meeting):

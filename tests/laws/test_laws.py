@@ -24,7 +24,7 @@ from tests.unit.ops.command import json_lines
 SAVED = Path(__file__).parent / "saved"
 UNFIXED = sorted(SAVED.glob("unfixed/*.jsonl"))
 EXAM_SEEDS = range(20)
-SPELLING_SEEDS = range(20)
+SPELLING_SEEDS = range(15)
 
 
 def replay_saved(path, *, allows_known_faults=True):

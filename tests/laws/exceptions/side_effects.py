@@ -43,12 +43,11 @@ def _(case):
     return is_replaced and may_differ and case.sections & case.story.unfinished
 
 
-@allows("named", "a changed row is requested again although its denial was dismissed")
+@allows("named", "a changed row is requested again although its denial was settled by hand")
 def _(case):
-    history = case.story.campus.history
-    denials = (each.at(case.change.first_seq - 1) for each in history.bookings(TERM, ["denied"]))
-    is_dismissed = any(each.dismissed_seq and case.section[:3] == each.name[:3] for each in denials)
-    return case.rows and case.was_decided_by_hand and is_dismissed and case.change.action.aspects[case.section]
+    denials = case.story.campus.history.bookings(TERM, ["denied"])
+    was_denied = any(each.number < case.change.first_seq and case.section[:3] == each.name[:3] for each in denials)
+    return case.rows and case.was_decided_by_hand and was_denied and case.change.action.aspects[case.section]
 
 
 @allows("again", "without a column that divided a section, its rows are divided like its latest bookings")
