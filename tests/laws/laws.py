@@ -113,8 +113,10 @@ def _is_protected(change, fact, kind):
 def _still_applies(change, fact, meeting):
     """Return whether the class still has the meeting that an edit was made for."""
     meetings = change.coming(change.after, fact.section)
+    # Another booking of the section, such as one by hand, never had the edit.
+    successors = [each for each in meetings if each.number == meeting.number or each.number >= change.first_seq]
     if fact.aspect != TIME:
-        return any(each.day == meeting.day for each in meetings)
+        return any(each.day == meeting.day for each in successors)
     rows = change.sent_list.sections.get(fact.section, [])
     is_week_listed = any(week_of(day) == fact.week for day, _, _ in change.wanted_times(rows))
     # New weekly hours absorb a rescheduled meeting that they overlap.

@@ -47,7 +47,8 @@ def _(case):
 def _(case):
     denials = case.story.campus.history.bookings(TERM, ["denied"])
     was_denied = any(each.number < case.change.first_seq and case.section[:3] == each.name[:3] for each in denials)
-    return case.rows and case.was_decided_by_hand and was_denied and case.change.action.aspects[case.section]
+    is_changed = case.rows and (case.change.action.aspects[case.section] or "--spread" in case.options)
+    return is_changed and case.was_decided_by_hand and was_denied
 
 
 @allows("again", "without a column that divided a section, its rows are divided like its latest bookings")
