@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from tests.laws.campus import SEATS
 from tests.laws.exceptions.table import allows
 from tests.laws.free_rooms import WITH_COMPUTERS, free_rooms
-from tests.laws.timetable import ROOM
+from tests.laws.timetable import ROOM, TIME
 
 
 @allows("effect conflict last_list", "an edited field keeps its value")
@@ -42,3 +43,19 @@ def _(case):
     occupied = [*case.change.before, *case.change.after]
     free = free_rooms(case.change, new_times, occupied, ignored=case.sections, is_lab="Lab" in edited.rooms)
     return not free.issuperset(edited.rooms)
+
+
+@allows("named edits", "a replacement keeps a rescheduled meeting only if a second room is free")
+def _(case):
+    coming = case.change.coming(case.after)
+    if case.aspect != TIME or not case.listed or not any(each.number >= case.change.first_seq for each in coming):
+        return False
+    size = max(each.size for each in coming)
+    occupied = [*case.change.before, *case.change.after]
+    for meeting in case.change.coming(case.before):
+        if (case.section, *meeting.time) in case.story.moved and not case.change.has(meeting):
+            needs = case.booking_before(meeting).requirements.needs
+            rooms = free_rooms(case.change, [meeting.time], occupied, needs=needs)
+            if all(SEATS[room] < size for room in rooms):
+                return True
+    return False

@@ -36,6 +36,8 @@ def _(case):
 
 @known_fault("cancelled", "a weekday that returns to a class has no cancellations")
 def _(case):
+    if (case.section, *case.subject.time) in case.story.moved:
+        return False
     pattern = hour_texts(case.booking_before(case.subject).requirements.hours)
     return case.listed and not any(text.startswith(WEEKDAYS[case.subject.day.weekday()].upper()) for text in pattern)
 

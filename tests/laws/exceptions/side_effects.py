@@ -59,13 +59,23 @@ def _(case):
     return has_parts and any(map(case.keeps_value, ("Students", "Weeks", "Labs", "Needs")))
 
 
-@allows("named", "a class moves to its named room once that is free")
+@allows("named again", "a class moves to its named room once that is free")
 def _(case):
+    if case.law == "again":  # a new row needs its room in its past weeks too, but a move does not
+        rows = [row for row in case.class_rows if row.get("Room") and states_weeks(row)]
+        past = [each for each in case.change.after if each.day < case.story.today]
+        was_taken = any(_blocks_room(each, row) for each in past for row in rows if each not in case.after)
+        is_new = any(each.number >= case.change.first_seq for each in case.after)
+        return case.aspect == ROOM and "--keep-rooms" in case.options and is_new and was_taken
     old, new = (
         {room for each in side if case.aspect == ROOM and each.day == case.subject.day for room in each.rooms}
         for side in (case.before, case.after)
     )
     return "--keep-rooms" in case.options and new - old and new - old <= {row.get("Room") for row in case.class_rows}
+
+
+def _blocks_room(meeting, row):
+    return row["Room"] in meeting.rooms and any(meeting.overlaps(*time) for time in times_of_row(row))
 
 
 @allows("named", "a section that joins or leaves a class gets other values")
@@ -217,6 +227,9 @@ def _(case):
 @allows("twice cancelled", "a section's lab is another class than its lecture")
 def _(case):
     kinds = {bool(row.get("Labs")) for row in (*case.rows, *case.story.earlier_rows[case.section])}
+    if case.law == "twice" and case.subject[0].time != case.subject[1].time:  # one may have been booked by hand
+        history = case.story.campus.history
+        kinds |= {bool(history.booking_by_number(each.number).parameters.labs) for each in case.subject}
     return "Labs" in case.columns and len(kinds) > 1 and not case.shares_room
 
 
