@@ -149,8 +149,11 @@ class TermBooking:
         return term.catalog.names(self._positions(term, times))
 
     def set_room_sources(self, sources: RoomSources, term: Term, since: str) -> None:
-        positions = self._positions(term, date_scope(term.calendar, since).times)
-        self.is_moved_by_hand = not sources.by_hand.isdisjoint(positions)
+        coming = date_scope(term.calendar, since).times
+        positions = self._positions(term, coming)
+        hours = self.outcome.hours
+        is_over = not times_within_term(term.calendar, coming, is_weekly(hours)).overlaps(Times.of(hours))
+        self.is_moved_by_hand = not is_over and not sources.by_hand.isdisjoint(positions)
         self.is_displaced = sources.is_outgrown or not sources.by_closure.isdisjoint(positions)
 
     def _positions(self, term: Term, scope: Times) -> tuple[int, ...]:

@@ -37,6 +37,27 @@ def test_move_that_is_over_is_no_conflict(office, is_closed_later):
     assert [office.rooms("Art", day(week)) for week in (2, 5)] == [["Medium"], ["Large"]]
 
 
+@pytest.mark.parametrize("is_moved", [False, True])
+def test_finished_class_is_no_conflict_and_keeps_its_room(office, is_moved):
+    office.send(ranged("Art", "Mo 8-10", [1, 2]), KEEP)
+    if is_moved:
+        change_room(office, "move", "Small", "Medium")
+    office.advance(3)
+    assert office.send(ranged("Art", "Mo 8-10", [1, 2], room="Large"), KEEP) != ["conflicting"]
+    assert office.results[0]["status"] == "ACCEPTED"
+    assert office.rooms("Art", day(2)) == ["Medium" if is_moved else "Small"]
+
+
+def test_finished_class_does_not_return_to_its_named_room(office):
+    row = ranged("Art", "Mo 8-10", [1, 2], room="Small")
+    office.send(row, KEEP)
+    change_room(office, "move", "Small", "Medium")
+    office.advance(3)
+    seq = office.campus.history.seq
+    assert office.send(row, KEEP) == ["unchanged"]
+    assert office.campus.history.seq == seq
+
+
 def test_closure_stops_no_regrouping(office):
     options = KEEP, "--cross-listed", "--release-missing"
     art = ranged("Art", "Mo 8-10", students=10, room="Small")
