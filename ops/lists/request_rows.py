@@ -96,7 +96,7 @@ _PROGRAM: Final = (
     "matiere formation corso laurea studi insegnamento assignatura grau nom"
 )
 _COURSE_TITLES: Final = ("course title", "title", "long title", "short title", "course id", "titulo", "titel", "titre")
-_MODULE_TITLES: Final = ("module title", "module name")
+_MODULE_TITLES: Final = ("module code", "module title", "module name")
 
 REQUEST_COLUMNS: Final = build_vocabulary(
     PROGRAM,

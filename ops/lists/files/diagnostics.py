@@ -60,7 +60,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "unused_dates": "column {0} has dates that are not used: they do not limit when rooms are booked",
     "unused_times": "column {0} has times ({1}) that are not used",
     "compact_start": "column {0} has numbers ({1}) that are not read as times: if they are starts, "
-    'pass --column "{0}=from" and give an end or a duration',
+    'pass --column "{0}=from" and give an end or a duration; first undo any import of this file without times',
     "extra_cells": "more cells than the header, so values may be in the wrong columns: put quotes around text that "
                    "contains the separator",
     "weekly_row": "no date, unlike other rows: booked for every week",

@@ -26,7 +26,9 @@ def test_module_title_names_the_course(data):
     assert courses(data) == ["Law"]
 
 
-@pytest.mark.parametrize(("title", "roles"), [("Code", []), ("Title", []), ("Unit", [("Unit", "program")])])
+@pytest.mark.parametrize(
+    ("title", "roles"), [("Code", []), ("Title", []), ("Module Code", []), ("Unit", [("Unit", "program")])]
+)
 def test_module_title_is_unused_beside_another_name(title, roles):
     assert courses(f"Module Title,{title},Day,Time\nLaw,L100,Mo,8-10\n".encode(), *roles) == ["L100"]
 
