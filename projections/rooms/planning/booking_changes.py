@@ -27,7 +27,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.carried_exceptions import exact_correction
 from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
-from projections.rooms.planning.kept_rooms import NamedRoomMove, change_rooms, return_to_former_rooms
+from projections.rooms.planning.kept_rooms import NamedRoomMove, change_rooms, move_while_open, return_to_former_rooms
 from projections.rooms.planning.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep
 from projections.rooms.planning.replacements import OTHER_PART_REFUSED, ReplacementTrial
@@ -90,6 +90,8 @@ class BookingChanges:
                     break
         for index in self._displaced:
             self._return_to_former_rooms(index)
+            if index in self._moves:
+                self._steps += move_while_open(self._dry_run, self._term, self._moves[index])
         self._record_cancelled_dates()
         self._mark_unfinished_rows()
         self._refuse_failed_handovers()

@@ -68,6 +68,14 @@ def test_closure_stops_no_regrouping(office):
     assert [office.rooms("Art", day(week)) for week in (4, 5)] == [["Small"], ["Medium"]]
 
 
+def test_combined_class_gets_its_named_room_except_while_it_is_closed(office):
+    monday = ranged("Art", "Mo 8-10", room="Small")
+    office.send(monday + ranged("Art", "Th 8-10", room="Medium"), KEEP)
+    change_room(office, "close", "Small", "--move", "--on", day(5))
+    office.send(monday + ranged("Art", "Th 8-10", room="Small"), KEEP, "--release-missing")
+    assert [each.day for each in office.meetings("Art") if "Small" not in each.rooms] == [day(5)]
+
+
 def test_new_room_may_be_closed_on_the_same_day(office):
     send_art(office, "Small")
     for room in ("Large", "Small"):
