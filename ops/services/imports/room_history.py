@@ -35,7 +35,7 @@ def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
             _, sources = undoable.pop()
             continue
         undoable.append((step, sources))
-        if _is_by_import(step):
+        if is_by_import(step):
             sources = _after_import(sources, step)
         elif is_closure:
             sources = _after_closure(sources, step)
@@ -46,7 +46,7 @@ def _trace_rooms(booking: Booking, closure_seqs: set[int]) -> RoomSources:
 
 def _reverses(step: BookingStep, earlier: BookingStep) -> bool:
     """Return whether a step undoes an earlier one. Moving a class back by hand after an import is a new choice."""
-    may_undo = step.reason == IMPORT_UNDONE if _is_by_import(earlier) else not _is_by_import(step)
+    may_undo = step.reason == IMPORT_UNDONE if is_by_import(earlier) else not is_by_import(step)
     has_same_rooms = _coming_times(step.after, step) == _coming_times(earlier.before, step)
     return may_undo and has_same_rooms and _named_room(step.after) == _named_room(earlier.before)
 
@@ -98,5 +98,5 @@ def _named_room(booking: Booking) -> int | None:
     return ids.index(name) if name and name in ids else booking.term.former.get(name or "")
 
 
-def _is_by_import(step: BookingStep) -> bool:
+def is_by_import(step: BookingStep) -> bool:
     return step.reason in (ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST)

@@ -15,7 +15,7 @@ from ops.config.catalog_file import configured_catalog
 from ops.config.time_zone import configured_zone, current_moment
 from ops.lists.list_options import BookedPart, ListedBooking, TermDetails
 from ops.services.imports.continuation import continuable_imports
-from ops.services.imports.room_history import read_room_sources
+from ops.services.imports.room_history import is_by_import, read_room_sources
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
@@ -23,6 +23,8 @@ from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.series import occurrence_of
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
@@ -210,9 +212,20 @@ def read_import_history(history: RequestHistory | None, term: str) -> ImportHist
         if booking.parameters.policy == OVER_CAPACITY
         for room in booking.proposed_room_ids
     }
+    cancelled_dates = {booking.answered_seq: _cancelled_dates(booking) for booking in history.revised_bookings(term)}
     return ImportHistory(
-        withdrawn, dismissed, amended, denials, moved, undone, continuable, over_capacity, room_sources
+        withdrawn, dismissed, amended, denials, moved, undone, continuable, over_capacity, room_sources, cancelled_dates
     )
+
+
+def _cancelled_dates(booking: Booking) -> set[Occurrence]:
+    """A booking forgets where a meeting was moved once that meeting is cancelled, so only its history has the date."""
+    cancelled: set[Occurrence] = set()
+    for step in map(booking.step_at, booking.revision_seqs):
+        if step.before.requirements.dates and not is_by_import(step) and not step.effect().added:
+            old = set(map(occurrence_of, step.before.requirements.dates))
+            cancelled |= old.difference(map(occurrence_of, step.after.requirements.dates))
+    return cancelled
 
 
 def _imported_requirements(booking: Booking) -> Requirements | None:

@@ -182,7 +182,8 @@ class ListComparison:
         if self._term.calendar is None or self._options.replaces is False:
             return {}
         released = self.missing if self._options.releases_missing else ()
-        moved = MovedMeetings(self._term, self._options.since, bookings, compared, released)
+        cancelled = self._context.history.cancelled_dates
+        moved = MovedMeetings(self._term, self._options.since, bookings, compared, released, cancelled)
         compared.update({row.index: moved.match(row) for row in rows})
         return moved.handovers
 

@@ -44,6 +44,7 @@ class MovedMeetings:
         bookings: Iterable[TermBooking],
         compared: Mapping[int, RowComparison],
         released: Collection[TermBooking],
+        cancelled_dates: Mapping[int, Collection[Occurrence]],
     ) -> None:
         assert term.calendar is not None
         self._term = term
@@ -53,13 +54,16 @@ class MovedMeetings:
         self._released = set(released)
         self.handovers: dict[int, dict[Occurrence, int]] = defaultdict(dict)
         self._holders: dict[Hashable, dict[Occurrence, TermBooking]] = defaultdict(dict)
-        for booking in bookings:
-            if booking.is_active and booking.outcome.fit.dates:
-                self._add_moved_meetings(booking)
         self._changing_rows: dict[TermBooking, int] = {}
         for index, comparison in compared.items():
             if comparison.amendment or not comparison.conflict:
                 self._changing_rows |= dict.fromkeys(comparison.former, index)
+        active = [booking for booking in bookings if booking.is_active]
+        # Cancelled meetings come first, so that a meeting which takes place at the same time overrides them.
+        for booking in filter(self._goes_on, active):
+            self._add_moved_meetings(booking, cancelled_dates.get(booking.outcome.seq, ()))
+        for booking in active:
+            self._add_moved_meetings(booking, list(map(occurrence_of, booking.outcome.fit.dates)))
 
     def match(self, row: ListRow) -> RowComparison:
         """Return a row's comparison, changed so that the moved meetings that it states have one booking each."""
@@ -91,9 +95,10 @@ class MovedMeetings:
             return comparison
         return RowComparison(row.request, holders[first], corrections=self._differences(row, holders[first], rooms))
 
-    def _add_moved_meetings(self, booking: TermBooking) -> None:
-        dates = set(map(occurrence_of, booking.outcome.fit.dates))
-        for meeting in dates - listed_meetings(booking.origin.times, self._calendar):
+    def _add_moved_meetings(self, booking: TermBooking, dates: Collection[Occurrence]) -> None:
+        if not dates:
+            return
+        for meeting in set(dates) - listed_meetings(booking.origin.times, self._calendar):
             for section in sections_of(booking):
                 self._holders[section, booking.room_counts][meeting] = booking
 
@@ -113,6 +118,8 @@ class MovedMeetings:
         holders = {}
         for meeting in meetings.intersection(moved):
             booking = moved[meeting]
+            if not self._meets(booking, meeting) and any(self._meets(each, meeting) for each in comparison.former):
+                continue  # the meeting was booked twice, and the other one was cancelled
             if booking not in comparison.former and set(row.names).issubset(booking.names):
                 holders[meeting] = booking
         return holders
@@ -120,10 +127,21 @@ class MovedMeetings:
     def _stays(self, meeting: Occurrence, booking: TermBooking) -> bool:
         if str(meeting.day) < self._since:
             return True
+        if not self._goes_on(booking):
+            return False
+        if booking not in self._changing_rows or not self._meets(booking, meeting):
+            return True
+        amendment = self._compared[self._changing_rows[booking]].amendment
+        return meeting in self._meetings_after(amendment, booking)
+
+    def _goes_on(self, booking: TermBooking) -> bool:
+        """Return whether the import neither releases nor replaces a booking."""
         if booking not in self._changing_rows:
             return booking not in self._released
-        comparison = self._compared[self._changing_rows[booking]]
-        return comparison.booking is booking and meeting in self._meetings_after(comparison.amendment, booking)
+        return self._compared[self._changing_rows[booking]].booking is booking
+
+    def _meets(self, booking: TermBooking, meeting: Occurrence) -> bool:
+        return meeting in booked_meetings(booking.outcome.hours, self._calendar)
 
     def _meetings_after(self, amendment: Amendment | None, booking: TermBooking) -> Meetings:
         current = booking.outcome.fit

@@ -13,7 +13,7 @@ from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
-from projections.rooms.domain.term_calendar import times_within_term
+from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_ids import TransactionIds, derive_next_id
@@ -40,7 +40,7 @@ class RoomSources(NamedTuple):
     is_outgrown: bool = False
 
 
-@added_fields("moved", "undone", later=[("continuable",), ("over_capacity",), ("room_sources",)])
+@added_fields("moved", "undone", later=[("continuable",), ("over_capacity",), ("room_sources", "cancelled_dates")])
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -54,6 +54,7 @@ class ImportHistory(NamedTuple):
     - `continuable`: the id of each import that its list would continue if it were sent again, by the list's digest
     - `over_capacity`: the faculty id, transaction id and room of each booking that was knowingly given too few seats
     - `room_sources`: how the corrected bookings got their rooms. For these, it takes precedence over `moved`
+    - `cancelled_dates`: the moved and dated meetings that were cancelled by hand
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -65,6 +66,7 @@ class ImportHistory(NamedTuple):
     continuable: Mapping[str, str] = {}
     over_capacity: Collection[tuple[int, str, str]] = frozenset()
     room_sources: Mapping[int, RoomSources] = {}
+    cancelled_dates: Mapping[int, Collection[Occurrence]] = {}
 
 
 class SupersededAllocation(NamedTuple):

@@ -154,3 +154,22 @@ def test_weekly_row_that_includes_a_moved_meeting_begins_today(office):
     office.advance(3)
     office.send(ranged("Art", "Mo 8-10") + ranged("Art", "Mo 14-16"), "--apart")
     assert [office.times("Art", week) for week in (2, 5, 6)] == [["Mo 8"], ["Mo 8", "Mo 14"], ["Mo 14"]]
+
+
+@pytest.mark.parametrize("spell", [ranged, dated])
+def test_row_does_not_book_a_moved_meeting_again_after_its_cancellation(office, spell):
+    office.send(spell("Art", "Mo 8-10"))
+    office.reschedule("Art", day(4), f"{day(4, 'We')} 14-16")
+    rows = spell("Art", "Mo 8-10") + dated("Art", "We 14-16", [4])
+    office.send(rows)
+    office.cancel("Art", day(4, "We"))
+    assert set(office.send(rows)) == {"unchanged"}
+    assert office.times("Art", 4) == []
+
+
+def test_row_books_the_time_of_a_move_that_was_undone(office):
+    office.send(ranged("Art", "Mo 8-10"))
+    office.reschedule("Art", day(4), f"{day(4, 'We')} 14-16")
+    office.run("room", "undo", "--reason", "mistake")
+    office.send(ranged("Art", "Mo 8-10") + dated("Art", "We 14-16", [4]))
+    assert sorted(office.times("Art", 4)) == ["Mo 8", "We 14"]
