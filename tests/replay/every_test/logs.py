@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from es.machine import EventNotApplicable
 from es.replication.fold import Fold
+from projections.rooms.audit.checker import check_rooms
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from tests.replay.copies import Copy, assert_agree
@@ -38,8 +40,14 @@ class LogCheck:
 
     def verify(self):
         for driver, batches in self._longest_logs.items():
-            if self._forged_hashes.isdisjoint(batch.hash for batch in batches):
+            if any(batch.hash in self._forged_hashes for batch in batches):
+                continue
+            try:
                 assert_replays(driver.machine, batches)
+            except EventNotApplicable:
+                # A test of the audit may also forge events by patching the state, which is undone by now.
+                if not check_rooms(batches):
+                    raise
 
     def _record(self, driver):
         if isinstance(driver.machine, RoomsMachine) and len(driver.batches) <= BATCHES_MAX:
