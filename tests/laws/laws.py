@@ -77,6 +77,8 @@ def ended_meetings_stay(change):
 def _names_date(change, day):
     if change.kind == "change_last_day":
         return str(day) > change.step["meeting"][1]
+    if change.kind == "accept_offer" and change.step["meeting"][0].endswith("exam"):
+        return str(day) == change.step["meeting"][1]
     return change.action.first and change.action.covers(day)
 
 

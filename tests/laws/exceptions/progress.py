@@ -208,7 +208,8 @@ def _(case):
 )
 def _(case):
     former = {case.booking_before(each).faculty_id for each in case.change.coming(case.before) or case.before}
-    if not case.change.coming(case.before):  # its meetings may all be cancelled
+    # Its meetings may all be cancelled, or be booked by the faculty of a cross-listed section.
+    if case.partners or not case.change.coming(case.before):
         former.update(row["Faculty"] for row in case.former_rows)
     return case.rows and former - case.listed.covered_faculties(case.section)
 
@@ -236,6 +237,7 @@ def _(case):
         return False
     # That matters only if the section has an exam, weekly meetings or a booking by hand, or has left the list.
     has_exam = f"{name} exam" in story.rows or case.listed_rows(f"{name} exam")
+    has_exam = has_exam or any(each.section == f"{name} exam" for each in case.change.before)
     if has_exam or not all(map(is_short, (*case.listed_rows(name), *story.earlier_rows[name]))):
         return True
     return case.listed and not (case.rows and all(case.booking_before(each).origin for each in case.before))
