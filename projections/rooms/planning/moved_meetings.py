@@ -27,7 +27,9 @@ from projections.rooms.planning.meeting_edits import (
 )
 from projections.rooms.planning.regrouping import sections_of
 from projections.rooms.planning.row_changes import ROOM, SEATS, FieldChange
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
+from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.state.term import Term
 
 
@@ -115,9 +117,12 @@ class MovedMeetings:
         meetings = self._meetings_of(row)
         if comparison.booking is not None:  # what is booked twice already may be a parallel class
             meetings -= booked_meetings(comparison.booking.outcome.hours, self._calendar)
+        is_class_row = row.origin.is_beside_classes or not is_short_event(row.origin.times)
         holders = {}
         for meeting in meetings.intersection(moved):
             booking = moved[meeting]
+            if is_class_row and is_exam(booking.origin):
+                continue  # the class needs its own room beside its moved exam
             if not self._meets(booking, meeting) and any(self._meets(each, meeting) for each in comparison.former):
                 continue  # the meeting was booked twice, and the other one was cancelled
             if booking not in comparison.former and set(row.names).issubset(booking.names):
