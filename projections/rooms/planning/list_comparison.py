@@ -19,7 +19,7 @@ from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_coverage import ListCoverage
 from projections.rooms.planning.meeting_edits import MeetingEdits
-from projections.rooms.planning.moved_meetings import MovedMeetings
+from projections.rooms.planning.moved_meetings import MovedMeetingMatcher
 from projections.rooms.planning.regrouping import (
     Exchange,
     Section,
@@ -63,7 +63,7 @@ class ListComparison:
     - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
     - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
     - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
-    - `handovers`: as in `MovedMeetings`
+    - `handovers`: as in `MovedMeetingMatcher`
     - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
     """
 
@@ -178,12 +178,12 @@ class ListComparison:
     def _match_moved_meetings(
         self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], compared: dict[int, RowComparison]
     ) -> dict[int, dict[Occurrence, int]]:
-        """Update the rows that state moved meetings, and return `MovedMeetings.handovers`."""
+        """Update the rows that state moved meetings, and return `MovedMeetingMatcher.handovers`."""
         if self._term.calendar is None or self._options.replaces is False:
             return {}
         released = self.missing if self._options.releases_missing else ()
         cancelled = self._context.history.cancelled_dates
-        moved = MovedMeetings(self._term, self._options.since, bookings, compared, released, cancelled)
+        moved = MovedMeetingMatcher(self._term, self._options.since, bookings, compared, released, cancelled)
         compared.update({row.index: moved.match(row) for row in rows})
         return moved.handovers
 

@@ -33,7 +33,7 @@ from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.state.term import Term
 
 
-class MovedMeetings:
+class MovedMeetingMatcher:
     """The moved meetings of a term with dates, given what an import does with their bookings.
 
     `handovers` gets, by a row's index, the meetings that it takes over, each with the index of the row that loses it.

@@ -24,7 +24,7 @@ class ReplacementTrial:
     """Try replacements on a dry run. A failed one is reversed, because a copy of the state would take too long.
 
     The methods update `rows` in place. `refusals` has the latest refusal of each row, by index. `handovers` are as
-    in `MovedMeetings`.
+    in `MovedMeetingMatcher`.
     """
 
     def __init__(
