@@ -46,7 +46,8 @@ def write_file(path: Path, content: str | bytes, mode: int = 0o666) -> None:
 
 def copy_file(source: Path, target: Path) -> None:
     """Copy a file and its mode. Like `shutil.copy`, follow symbolic links and keep an existing target's owner."""
-    content, mode = source.read_bytes(), S_IMODE(source.stat().st_mode)
+    content = source.read_bytes()
+    mode = S_IMODE(source.stat().st_mode)
     with replace_file(Path(os.path.realpath(target)), mode) as file:
         with suppress(OSError):  # the target is new, or this user may not change owners
             os.fchown(file.fileno(), target.stat().st_uid, target.stat().st_gid)

@@ -147,7 +147,9 @@ class BatchBuilder:
         Lists thus become tuples and subclasses their base types, so the primary applies the same values as the backups.
         Raise InvalidEvent or BatchFull.
         """
-        entries, count, bytes_before = self.entries, len(self.entries), self.bytes
+        entries = self.entries
+        count = len(self.entries)
+        bytes_before = self.bytes
         stored_events = []
         try:
             for event in events:

@@ -19,7 +19,8 @@ def summarize_exception(error: BaseException) -> str:
         text = f"{text[:SUMMARY_CHARS_MAX]}..."
     application = location = None
     for frame, line in walk_tb(error.__traceback__):
-        module, path = str(frame.f_globals.get("__name__")), frame.f_code.co_filename
+        module = str(frame.f_globals.get("__name__"))
+        path = frame.f_code.co_filename
         package = module.partition(".")[0]
         if package in sys.stdlib_module_names or (package == "es" and not module.startswith("es.testing")):
             continue

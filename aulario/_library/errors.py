@@ -34,4 +34,5 @@ class UnknownOutcome(Error):
 
     def __init__(self, message: str, id: str = "", change_id: str | None = None) -> None:
         super().__init__(message)
-        self.id, self.change_id = id, change_id
+        self.id = id
+        self.change_id = change_id

@@ -63,7 +63,10 @@ def read_events(cluster: ClusterOptions, source: LogSource, call: EventsCall) ->
     """Yield the events after the position. An idle follower yields empty chunks, to notice that its caller is gone."""
     if not call.follow:
         gc.disable()  # this child process creates no cycles, and collections would rescan each chunk
-    exporter, exported_seq, seq, batch_hash = EventExporter(), 0, call.after, call.hash
+    exporter = EventExporter()
+    exported_seq = 0
+    seq = call.after
+    batch_hash = call.hash
     for current in _watch_logs(cluster, source, call.timeout or OUTAGE_S) if call.follow else [source]:
         if current is not None:
             with open_log_readonly(current.data_dir) as log:
@@ -125,7 +128,8 @@ def _require_primary(cluster: ClusterOptions) -> None:
 def _watch_logs(cluster: ClusterOptions, source: LogSource, outage_s: float) -> Iterator[LogSource | None]:
     """Yield the current log whenever it may have grown, or None during an outage. Raises if that lasts too long."""
     logs, failing_since_s = source.replicas or [source.data_dir], None
-    seen_times, has_changed = _modification_times(logs), True
+    seen_times = _modification_times(logs)
+    has_changed = True
     yield source
     while True:
         # A file's time changes before its commit is readable, so look once more after each change.

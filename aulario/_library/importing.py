@@ -17,7 +17,9 @@ from ops.services.plans import Actor
 def import_sections(writer: Writer, call: ImportCall) -> dict[str, Any]:
     sender = writer.load_settings()
     key, config = sender.caller.key or OPERATOR, sender.config
-    log, actor, sections = LocalImportLog(writer.log), Actor.with_key(key), call.to_sections()
+    log = LocalImportLog(writer.log)
+    actor = Actor.with_key(key)
+    sections = call.to_sections()
     history = writer.log.current()
     check_term(config, call.term, history)
     faculty_ids = section_import.check_sections(history, config, actor, sections)

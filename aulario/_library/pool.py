@@ -20,14 +20,19 @@ class ChannelPool:
     """Run calls one at a time. Each iteration over events has a channel to itself."""
 
     def __init__(self, open_channel: Callable[[], Channel], timeout_s: float | None) -> None:
-        self._open_channel, self._timeout_s = open_channel, timeout_s
-        self._idle, self._followers = [open_channel()], set[Channel]()
+        self._open_channel = open_channel
+        self._timeout_s = timeout_s
+        self._idle = [open_channel()]
+        self._followers = set[Channel]()
         # It is reentrant because a signal handler may call `close` during a call.
-        self._lock, self._is_closed = threading.RLock(), False
+        self._lock = threading.RLock()
+        self._is_closed = False
         _pools.add(self)
 
     def call(self, function: str, arguments: Mapping[str, object], *, is_write: bool = False) -> Any:
-        lock, timeout_s, started_s = self._lock, self._timeout_s, time.monotonic()
+        lock = self._lock
+        timeout_s = self._timeout_s
+        started_s = time.monotonic()
         if not lock.acquire(timeout=-1 if timeout_s is None else timeout_s):
             raise Unavailable("the call timed out while another thread was using this client")
         try:
@@ -38,7 +43,8 @@ class ChannelPool:
             lock.release()
 
     def read_events(self, arguments: Mapping[str, Any]) -> Iterator[Event]:
-        owner_pid, follows = os.getpid(), arguments["follow"]
+        owner_pid = os.getpid()
+        follows = arguments["follow"]
         if follows and self._is_closed:
             return  # another thread was quicker
         with self._borrow() as channel:
@@ -67,13 +73,15 @@ class ChannelPool:
             self._close_idle_channels()
 
     def forget_parent(self) -> None:
-        self._lock, self._followers = threading.RLock(), set()
+        self._lock = threading.RLock()
+        self._followers = set()
         self._close_idle_channels()
 
     @contextmanager
     def _borrow(self) -> Iterator[Channel]:
         self._require_open()
-        owner_pid, channel = os.getpid(), self._take_idle_channel() or self._open_channel()
+        owner_pid = os.getpid()
+        channel = self._take_idle_channel() or self._open_channel()
         try:
             yield channel
         finally:

@@ -48,7 +48,8 @@ class WorkerProcess:
                 start_new_session=True,  # Ctrl-C is for the caller to handle
             )
         assert process.stdin is not None and process.stdout is not None
-        self._calls, self._replies = process.stdin, process.stdout
+        self._calls = process.stdin
+        self._replies = process.stdout
         self._finalizer = weakref.finalize(self, _stop, process, os.getpid())
         try:
             self.call("open", {})
@@ -63,7 +64,8 @@ class WorkerProcess:
     def call(
         self, function: str, arguments: Mapping[str, object], timeout_s: float | None = None, is_write: bool = False
     ) -> Any:
-        line, started_s = json.dumps([function, encode_arguments(arguments)]), time.monotonic()
+        line = json.dumps([function, encode_arguments(arguments)])
+        started_s = time.monotonic()
         timer = threading.Timer(timeout_s or 0, self.interrupt)
         try:
             if timeout_s is not None:

@@ -54,7 +54,8 @@ class HttpChannel:
     """A `Channel` to the web interfaces. It returns times in `zone`."""
 
     def __init__(self, addresses: Addresses, zone: tzinfo = UTC) -> None:
-        self._addresses, self._zone = addresses, zone
+        self._addresses = addresses
+        self._zone = zone
         self._connection = HttpConnection(addresses)
         self.is_usable = True
 
@@ -97,14 +98,18 @@ class HttpChannel:
     ) -> Any:
         """Return the JSON of the first definite response."""
         addresses, limit_s = self._addresses, OUTAGE_S if timeout_s is None else timeout_s
-        deadline_s, attempt_s = time.monotonic() + limit_s + query.get("wait", 0), ATTEMPT_S
-        index, may_have_arrived, failures = addresses.current, False, dict[str, _Failure]()
+        deadline_s = time.monotonic() + limit_s + query.get("wait", 0)
+        attempt_s = ATTEMPT_S
+        index = addresses.current
+        may_have_arrived = False
+        failures = dict[str, _Failure]()
         is_import = path == "client/import_sections"
         silence_s = LONG_CALL_SILENCE_S if is_import or "wait" in query else SILENCE_S
         # Even a short timeout leaves time for a request and a health check at every address.
         silences_s = dict.fromkeys(addresses.urls, min(silence_s, limit_s / (2 * len(addresses.urls))))
         for attempt in count():
-            url, within_s = addresses.urls[index], min(attempt_s, deadline_s - time.monotonic())
+            url = addresses.urls[index]
+            within_s = min(attempt_s, deadline_s - time.monotonic())
             try:
                 outcome = self._attempt(url, path, body, query, within_s, silences_s[url])
             except Refused as refusal:

@@ -304,7 +304,8 @@ class LmdbLog(EventLog):
         Commits rely on the file's full size being durable. The flush is needed even if the file is already large
         enough, because the previous writer may have been killed after extending the file but before flushing it.
         """
-        data, map_bytes = self._path / DATA_FILE, self._environment.info()["map_size"]
+        data = self._path / DATA_FILE
+        map_bytes = self._environment.info()["map_size"]
         if map_bytes > data.stat().st_size + GROWTH_BYTES:  # LMDB sized the map for a last page that is missing
             raise self._damage_error("its file ends long before its last page")
         preallocate(data, map_bytes)
@@ -615,7 +616,8 @@ def _first_seq_from_key(key: bytes) -> int:
 
 
 def _encode_position_meta(new_state: CachedLogState, writes: int) -> Sequence[tuple[bytes, bytes]]:
-    head, commit_seq = msgpack.packb(new_state.head), b"%d" % new_state.commit_seq
+    head = msgpack.packb(new_state.head)
+    commit_seq = b"%d" % new_state.commit_seq
     return (b"head", head), (b"commit_seq", commit_seq), (_WRITES, b"%d" % writes)
 
 

@@ -269,7 +269,9 @@ def main() -> None:
 
     Print one JSON object per line: progress updates, then the report or an error.
     """
-    path, from_seq, is_beside = Path(sys.argv[1]), int(sys.argv[2]), BESIDE in sys.argv[3:]
+    path = Path(sys.argv[1])
+    from_seq = int(sys.argv[2])
+    is_beside = BESIDE in sys.argv[3:]
 
     def on_progress(verified_seq: int) -> None:
         if is_beside:  # lower the priority only now: opening the log takes a lock that a server may be waiting for

@@ -138,7 +138,8 @@ class ApplicationRunner:
         fold = self._node.fold
         machine = fold.machines[application]
         evolve_pair = get_evolve_pair(machine)
-        index, count = 0, len(added_events)
+        index = 0
+        count = len(added_events)
         try:
             while index < count:
                 event = new_tuple(Event, added_events[index])

@@ -110,7 +110,8 @@ class DataNode:
         self.fed_seq = self.commit_seq  # read models are fed only batches that commit after startup
         stored_register = log.record(REGISTER)
         self.register: Register | None = unpack_register(stored_register) if stored_register is not None else None
-        stored_proposal, stored_challenge = log.record(PROPOSED), log.record(CHALLENGE)
+        stored_proposal = log.record(PROPOSED)
+        stored_challenge = log.record(CHALLENGE)
         self.proposed = unpack_register(stored_proposal) if stored_proposal is not None else None
         self.challenge = unpack_challenge(stored_challenge) if stored_challenge is not None else None
         stored_promise = log.record(PROMISED)

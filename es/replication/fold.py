@@ -44,7 +44,9 @@ class Fold:
     def apply(self, batch: Batch) -> None:
         """Apply the next batch. Raise UnknownEvent if an event cannot be applied; the node must then halt."""
         assert batch.first_seq == self.seq + 1, "batches must be applied without gaps"
-        entries, index, last_index = batch.entries, 0, len(batch.entries) - 1
+        entries = batch.entries
+        index = 0
+        last_index = len(batch.entries) - 1
         while index <= last_index:
             if index < last_index and self._evolve_pair(entries[index], entries[index + 1], batch.ts_us):
                 index += 2
@@ -59,7 +61,8 @@ class Fold:
         machine = self.machines.get(first.application)
         if machine is None or (evolve_pair := get_evolve_pair(machine)) is None:
             return False
-        first_event, second_event = new_tuple(Event, first[2:]), new_tuple(Event, second[2:])
+        first_event = new_tuple(Event, first[2:])
+        second_event = new_tuple(Event, second[2:])
         try:
             is_applied = evolve_pair(machine, first_event, second_event, self.seq + 1, ts_us)
         except Exception as error:  # noqa: BLE001 - application code can raise anything

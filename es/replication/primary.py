@@ -317,7 +317,8 @@ class PrimaryRole:
         """Answer the reads that are committed and confirmed, and ask the backups to confirm the others."""
         if not (self.reads or self.position_reads) or not self.opened:
             return
-        commit_seq, confirmed_stamp = self.node.commit_seq, self._confirmed_stamp(now.boot_us)
+        commit_seq = self.node.commit_seq
+        confirmed_stamp = self._confirmed_stamp(now.boot_us)
         answers = self.reads.take_ready(commit_seq, confirmed_stamp)
         answers += self.position_reads.take_ready(commit_seq, confirmed_stamp)
         if answers:

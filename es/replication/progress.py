@@ -156,7 +156,8 @@ class ProgressTracker:
 
     def copies_of(self, seq: int, required: set[Member]) -> int:
         """Return the number of nodes known to store event `seq` durably."""
-        node, acked = self._node, self.acked_seqs()
+        node = self._node
+        acked = self.acked_seqs()
         assert node.register is not None
         # An in-sync member has every committed event (I4), even before it has compared its log in this epoch.
         for member in acked.keys() & node.register.in_sync:

@@ -56,7 +56,8 @@ class Timing:
         if self.beacon_us <= 0:
             raise ValueError("the beacon interval must be more than 0 ms")
         for constraint in ORDERS:
-            lesser_us, greater_us = getattr(self, f"{constraint.lesser}_us"), getattr(self, f"{constraint.greater}_us")
+            lesser_us = getattr(self, f"{constraint.lesser}_us")
+            greater_us = getattr(self, f"{constraint.greater}_us")
             if not constraint.holds(lesser_us, greater_us):
                 relation = "at most" if constraint.equal_allowed else "less than"
                 raise ValueError(

@@ -199,7 +199,8 @@ class FaultInjector:
 
     def _crash_in_takeover(self) -> int | None:
         """Take the primary down for long enough to fail over, and crash its successor during the promotion."""
-        cluster, primaries = self.cluster, self.cluster.serving_primaries()
+        cluster = self.cluster
+        primaries = self.cluster.serving_primaries()
         if not primaries:
             return None
         down_us = self._crash_and_restart(primaries[0], 3 * cluster.timing.grace_us + self._random_downtime_us())
@@ -332,7 +333,8 @@ class FaultInjector:
         Either cut it off from the witness and then from the backup, or drop its heartbeats until the backup claims the
         next epoch and then let them through.
         """
-        cluster, primaries = self.cluster, self.cluster.serving_primaries()
+        cluster = self.cluster
+        primaries = self.cluster.serving_primaries()
         if len(primaries) != 1 or not cluster.is_in_sync():
             return None
         name, successor = primaries[0], PEER[primaries[0]]
@@ -469,7 +471,8 @@ class FaultInjector:
         if cluster.now_us < self._handover_until_us:
             return None
         name = PEER[primaries[0]]
-        lie_us, down_us = self._random_us(LIE_MS_MAX), self._fault_random.randint(10, 200) * 1_000
+        lie_us = self._random_us(LIE_MS_MAX)
+        down_us = self._fault_random.randint(10, 200) * 1_000
         self._no_faults_until_us = cluster.now_us + lie_us + down_us + FOUND_US
         cluster.faults = cluster.faults.without_rates(["fsync_stall"])
         cluster.fake_fsync(name, lie_us + 1)

@@ -254,7 +254,8 @@ class FaultyCluster(SimulatedCluster):
 
     def _tick_while_primary_is_gone(self, node: SimulatedNode) -> None:
         """Run the quick ticks that follow `on_peer_gone`. The regular timer was set before, for a later deadline."""
-        replica, now = node.replica, self.clock(node.name)
+        replica = node.replica
+        now = self.clock(node.name)
         if replica is None or not replica.is_primary_gone or node.paused_until_us > self.now_us:
             return
         if now.boot_us >= replica.deadline(now):

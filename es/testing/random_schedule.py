@@ -109,7 +109,8 @@ def _disturb_idle_cluster(cluster: FaultyCluster, injector: FaultInjector) -> No
 
 def _suspect_primary_without_witness_disk(cluster: FaultyCluster) -> None:
     """Break the witness's disk, then provoke a takeover. The servers must recover before the disk does (R5, R11)."""
-    rng, grace_us = random.Random(f"witness disk {cluster.seed}"), cluster.timing.grace_us
+    rng = random.Random(f"witness disk {cluster.seed}")
+    grace_us = cluster.timing.grace_us
     cluster.run_for(grace_us)  # the last fault may have started a takeover
     cluster.run_until(cluster.is_settled, HEALING_US, "a settled cluster")
     (name,) = cluster.serving_primaries()

@@ -252,7 +252,8 @@ class SubscriberClient:
 
     def _on_groups(self, fields: Said) -> None:
         """Handle a GROUPS event, which follows a login (and may report missed messages) or a membership change."""
-        newest, missed = fields["newest"], fields.get("missed")
+        newest = fields["newest"]
+        missed = fields.get("missed")
         if missed is None:
             self.shown = {group: self.shown.get(group, number) for group, number in newest.items()}
         else:  # 0: the manager knows of no message

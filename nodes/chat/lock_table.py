@@ -82,7 +82,8 @@ class LockTable(Generic[W]):
 
     def lock(self, group: str, who: Principal, transaction_id: str, waiter: W, now_us: int) -> LockAnswer[W] | None:
         """Request a group's lock. Return the reply, or None if the request is queued and `tick` will answer it."""
-        writer, lease = _LockOwner(who, transaction_id), self.held.get(group)
+        writer = _LockOwner(who, transaction_id)
+        lease = self.held.get(group)
         if lease is not None and lease.owner == writer and lease.until_us > now_us:
             return LockAnswer(waiter, OK, lease.number)
         queued_request = self._queued_requests.get(writer)

@@ -183,7 +183,8 @@ class MessageDatabase:
             values,
         )
         records: list[MessageRecord] = []
-        last, size_bytes = int(values[-1]), 0
+        last = int(values[-1])
+        size_bytes = 0
         for at, *fields in rows:
             record = MessageRecord(*fields)
             size_bytes += len(record.text.encode()) + len(record.group.encode())
@@ -241,7 +242,8 @@ class DatabaseWorker:
         while self._failure is None:
             with self._condition:
                 self._condition.wait_for(lambda: self._pending_jobs or self._is_stopping)
-                jobs, self._pending_jobs = self._pending_jobs, deque()
+                jobs = self._pending_jobs
+                self._pending_jobs = deque()
             if not jobs:
                 return
             try:

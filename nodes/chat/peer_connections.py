@@ -41,7 +41,8 @@ class PeerConnections:
     def __init__(self, config: ClusterConfig, own: Principal, loop: Loop, context: Context) -> None:
         """Load the keys of this process, whose identity is `own`. Raises KeysError."""
         self._security = security_of(config, own)
-        self._loop, self._context = loop, context
+        self._loop = loop
+        self._context = context
         self._reconnector = Reconnector(loop, context)
         self._endpoint_and_handler_by_peer: dict[Principal, tuple[str, OnAnswer]] = {}
         self._sockets: dict[Principal, Socket] = {}

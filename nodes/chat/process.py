@@ -52,7 +52,8 @@ def run_service(config: ClusterConfig, name: str) -> None:
     part_config = config.service_config(name)
     principal = principals.service_principal(name)
     security = security_of(config, principal)
-    loop, context = Loop(), sockets.context()
+    loop = Loop()
+    context = sockets.context()
     reception = RequestValidator(lambda: shell.doors[0])
     service_context = ServiceContext(
         config, part_config, loop, PeerConnections(config, principal, loop, context), reception

@@ -89,8 +89,10 @@ class ServiceRunner(Collector):
     def __init__(
         self, around: ServiceContext, service: ChatService, context: sockets.Context, authenticator: Authenticator
     ) -> None:
-        self._service_context, self._service = around, service
-        self._context, self._authenticator = context, authenticator
+        self._service_context = around
+        self._service = service
+        self._context = context
+        self._authenticator = authenticator
         self.doors: list[Listener] = []
         self._failure_reporter = FailureReporter([FRONTEND])
         self._open()

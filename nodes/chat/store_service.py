@@ -136,6 +136,8 @@ class StoreService(ChatService):
         """Save a page of messages from another store, and request the next page if there is one."""
         if reply.get("code") != OK or not reply["records"]:
             return
-        records, store, last = [MessageRecord(*fields) for fields in reply["records"]], reply["store"], reply["last"]
+        records = [MessageRecord(*fields) for fields in reply["records"]]
+        store = reply["store"]
+        last = reply["last"]
         job: Job = lambda file: file.copy(str(peer), store, records, last)  # noqa: E731
         self._worker.submit(job, lambda _: None if reply["is_all"] else self._request_copy(peer, now))

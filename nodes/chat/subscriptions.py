@@ -354,7 +354,8 @@ class SubscriptionHub(Generic[S]):
 
     def _subscribe(self, principal: Principal, groups: Iterable[str]) -> None:
         """Replace a person's subscriptions with `groups`."""
-        person, wanted_groups = self.people[principal], set(groups)
+        person = self.people[principal]
+        wanted_groups = set(groups)
         for group in person.topics - wanted_groups:
             del self.topics[group][principal]
             self._online_counts[group] -= principal.kind == USER

@@ -321,7 +321,8 @@ def _check_program(key: str, name: object) -> tuple[int | str, str]:
     A code is prepended to the name unless the name already starts with it.
     """
     if any(map(str.isalpha, key)) and any(map(str.isdecimal, key)):
-        code, text = _check_string(key), _check_string(name)
+        code = _check_string(key)
+        text = _check_string(name)
         return code, text if text.startswith(code) else _check_string(f"{code} {text}")
     if not (key.isascii() and key.isdigit() and len(key) <= len(str(ID_MAX)) and 1 <= int(key) <= ID_MAX):
         raise ValueError(

@@ -59,7 +59,8 @@ class JetStreamLink:
     ) -> None:
         assert config.engine is not None
         self._jetstream_config = config.engine
-        self._cluster_id, self._name = config.cluster_id, server.name
+        self._cluster_id = config.cluster_id
+        self._name = server.name
         self._loop = loop
         self._replica = replica
         self._deliver_to_replica = deliver
@@ -242,7 +243,8 @@ class JetStreamLink:
             self._put_in_inbox((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
-        position, batch_stamp = self._stream_position, decode_stamp(frame.batch)
+        position = self._stream_position
+        batch_stamp = decode_stamp(frame.batch)
         is_next = decode_prev_hash(frame.batch) == position.hash
         if is_next and await self._retry(self._stream.append, frame.batch, position.position):
             self._stream_position = StreamPosition(position.position + 1, batch_stamp.last_seq, batch_stamp.hash)

@@ -166,7 +166,8 @@ class LogStream:
 
     async def find(self, seq: int) -> StreamPosition:
         """Return the position of the last batch that ends at or before event `seq`, or START if there is none."""
-        position, high = START, await self.length()
+        position = START
+        high = await self.length()
         while position.position < high:
             middle = (position.position + high + 1) // 2
             batch_stamp = decode_stamp(await self._message_at(middle) or b"")

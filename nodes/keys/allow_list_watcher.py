@@ -51,7 +51,8 @@ class AllowListWatcher:
             self._reload_if_changed()
 
     def _reload_if_changed(self) -> None:
-        now_s, previous_state = time.monotonic(), self._directory_state
+        now_s = time.monotonic()
+        previous_state = self._directory_state
         self._directory_state = _directory_version(self._allowed_dir)
         is_unchanged = self._directory_state == previous_state
         if is_unchanged and not self._problems and now_s < self._next_check_s:

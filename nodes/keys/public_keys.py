@@ -236,7 +236,8 @@ def _signing_public_key(seed: bytes) -> bytes:
 
 def add_to_allow_list(directory: Path, public_keys: PublicKeys) -> None:
     """Add a key to the allow-list. Raises KeysError if the list is full, or OSError."""
-    allowed_dir, name = allowed_directory(directory), public_key_file_name(public_keys)
+    allowed_dir = allowed_directory(directory)
+    name = public_key_file_name(public_keys)
     with suppress(FileNotFoundError):
         names = os.listdir(allowed_dir)
         if len(names) >= ALLOWED_FILES_MAX and name not in names:
@@ -258,7 +259,8 @@ def remove_from_allow_list(directory: Path, principal: Principal, fingerprint: s
 
     Return the removed fingerprints. Files are matched by name, so damaged ones are removed too. Raises OSError.
     """
-    allowed_dir, name = allowed_directory(directory), file_name(principal)
+    allowed_dir = allowed_directory(directory)
+    name = file_name(principal)
     current = tuple(key for owner, key in list_allow_list_files(directory) if owner == name)
     removed = tuple(key for key in current if fingerprint in (None, key))
     if removed and removed == current:

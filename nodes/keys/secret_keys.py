@@ -194,7 +194,8 @@ def _parse_secret(path: Path, data: bytes) -> SecretKeys:
     fields = parse_fields(path, data)
     check_field_names(path, fields, "curve_public", "curve_secret", "signing_seed")
     owner = parse_principal_field(path, fields)
-    public, secret = parse_z85_key(path, fields, "curve_public"), parse_z85_key(path, fields, "curve_secret")
+    public = parse_z85_key(path, fields, "curve_public")
+    secret = parse_z85_key(path, fields, "curve_secret")
     if zmq.curve_public(secret) != public:
         raise malformed_key_error(path, "curve_public does not match curve_secret")
     seed = SecretBytes(parse_ed25519_key(path, fields, "signing_seed")) if owner.kind == SIGNING_KIND else None

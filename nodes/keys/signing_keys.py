@@ -42,7 +42,8 @@ class SigningKeys:
         if state == self._secret_version and not is_changed:
             return False
         self._secret_version = state
-        previous_seed, self.seed = self.seed, self._load()
+        previous_seed = self.seed
+        self.seed = self._load()
         if previous_seed is None and self.seed is not None:
             logger().info("loaded the signing key; checkpoints are signed from now on")
         return self.seed != previous_seed

@@ -27,8 +27,10 @@ class _HostName:
         self._name = name
         self.address: str | None = None
         self.has_failed = False
-        self.created_s, self.was_looked_up = time.monotonic(), Event()
-        self._refresh_due_s, self._lookup_lock = 0.0, Lock()
+        self.created_s = time.monotonic()
+        self.was_looked_up = Event()
+        self._refresh_due_s = 0.0
+        self._lookup_lock = Lock()
 
     def refresh(self) -> None:
         """Start a look-up if one is due."""

@@ -28,10 +28,13 @@ class JobStatus:
     last_error: str | None = None
 
     def record_success(self) -> None:
-        self.last_success_s, self.failing = time.time(), False
+        self.last_success_s = time.time()
+        self.failing = False
 
     def record_error(self, message: str) -> None:
-        self.last_error_s, self.last_error, self.failing = time.time(), message, True
+        self.last_error_s = time.time()
+        self.last_error = message
+        self.failing = True
 
     def describe(self) -> dict[str, Any]:
         age_s = None if self.last_success_s is None else round(time.time() - self.last_success_s)

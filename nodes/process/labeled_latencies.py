@@ -21,7 +21,9 @@ class LabeledLatencies(Collector):
     """Use this where exporting every combination of labels would slow each scrape. Their number must be bounded."""
 
     def __init__(self, name: str, description: str, labels: Sequence[str]) -> None:
-        self._name, self._description, self._label_names = name, description, labels
+        self._name = name
+        self._description = description
+        self._label_names = labels
         self._histograms: dict[tuple[str, ...], Histogram] = {}
         self._exported: set[tuple[str, ...]] = set()
         self._scraped_s = -math.inf
@@ -33,7 +35,8 @@ class LabeledLatencies(Collector):
 
     def collect(self) -> Iterator[Metric]:
         family = HistogramMetricFamily(self._name, self._description, labels=self._label_names)
-        previous_s, self._scraped_s = self._scraped_s, time.monotonic()
+        previous_s = self._scraped_s
+        self._scraped_s = time.monotonic()
         follows_scrape = self._scraped_s - previous_s <= SCRAPE_GAP_MAX_S
         for labels, histogram in self._histograms.copy().items():
             # rate() ignores a series' first sample, so a new series starts with zero. Without a recent scrape its

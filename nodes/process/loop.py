@@ -168,7 +168,8 @@ class Loop:
 
     def turn(self, participant: LoopParticipant) -> None:
         """Run one iteration: wait for a source or the deadline, run the callbacks, then call `on_turn`."""
-        due_us, timeout_ms = participant.deadline(), POLL_MS_MAX
+        due_us = participant.deadline()
+        timeout_ms = POLL_MS_MAX
         if due_us is not None and due_us < (now_us := self.clock().boot_us) + POLL_MS_MAX * 1_000:
             timeout_ms = max(-int(-(due_us - now_us) // 1_000), 0)
         wake_by_s = time.monotonic() + timeout_ms / 1_000

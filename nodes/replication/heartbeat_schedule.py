@@ -69,7 +69,8 @@ class HeartbeatSchedule:
         node, register = replica.node, replica.node.register
         role = "primary" if replica.leading is not None else "backup"
         in_sync = tuple(member.node for member in register.in_sync) if register is not None else ()
-        seq, waiting_reason = node.chain.head.seq, replica.blocked_reason(now)
+        seq = node.chain.head.seq
+        waiting_reason = replica.blocked_reason(now)
         waits_for = None if waiting_reason is None else waiting_reason[:TEXT_CHARS_MAX]
         return ServerHeartbeat(
             node=self._name,

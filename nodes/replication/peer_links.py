@@ -276,7 +276,8 @@ class PeerLinks:
         received_messages = list(self._repair_listener.messages())
         now = self._loop.clock()
         for incoming_message in received_messages:
-            session, message = incoming_message.session, self._read(incoming_message.frames)
+            session = incoming_message.session
+            message = self._read(incoming_message.frames)
             if message is None:
                 continue
             if session.peer is not None and not authorization.may_send(

@@ -64,7 +64,8 @@ class RegisterWriter:
 
     def job_status(self) -> JobStatus:
         """Return the outcome of the last write, or a failure if the current one hangs. Safe from any thread."""
-        job, began_s = replace(self._job), self._write_began_s
+        job = replace(self._job)
+        began_s = self._write_began_s
         if began_s is not None and (waited_s := time.monotonic() - began_s) >= HUNG_AFTER_S:
             job.record_error(f"a write to {self._path} has not finished after {waited_s:.0f} s")
         return job

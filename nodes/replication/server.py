@@ -191,7 +191,8 @@ class Server:
 
     def deadline(self) -> int:
         """Return the time, in µs since boot, at which `on_turn` must be called."""
-        due_us, front_us = min(self._replica_due_us, self._heartbeat_schedule.next_us), self._frontend_guard.deadline()
+        due_us = min(self._replica_due_us, self._heartbeat_schedule.next_us)
+        front_us = self._frontend_guard.deadline()
         return due_us if front_us is None else min(due_us, front_us)
 
     def on_turn(self, now: ClockReading) -> None:
@@ -366,7 +367,8 @@ def run(config: ClusterConfig, name: str, application: Application, *, advice: s
     log = snapshots.open_log()
     watcher.refresh()  # a key may have been revoked while a long log was read
     security = security_of(config, principals.server(name), watcher)
-    loop, context = Loop(), sockets.context()
+    loop = Loop()
+    context = sockets.context()
     authenticator = Authenticator(security, loop, context, application.roles, connection_limits(*DOORS))
     server = Server(
         config,

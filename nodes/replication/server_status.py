@@ -48,7 +48,8 @@ class ServerStatus:
         server, replica, node = self._server_config, self._replica, self._replica.node
         # Read this first: a server that becomes primary meanwhile must not report the previous epoch's in-sync set.
         is_active = replica.active
-        register, skew_us = node.register, replica.clock_skew_us(read_clock())
+        register = node.register
+        skew_us = replica.clock_skew_us(read_clock())
         return {
             "kind": "server",
             "name": server.name,

@@ -66,7 +66,8 @@ class SlowCommandMonitor:
         if command is None or self._has_given_up:
             return
         # The timer also counts other threads, which may be busy while the application is blocked.
-        previous_s, self._thread_time_s = self._thread_time_s, time.thread_time()
+        previous_s = self._thread_time_s
+        self._thread_time_s = time.thread_time()
         if self._thread_time_s - previous_s < SAMPLE_INTERVAL_S / 10:
             return
         now = read_clock()

@@ -109,7 +109,8 @@ class WitnessProcess(Collector):
         stored_state = witness_state_file.load(self._path)
         if stored_state is None:
             raise LogMissing(MISSING.format(self._path))
-        register, cluster_id = unpack_register(stored_state), self._config.cluster_id
+        register = unpack_register(stored_state)
+        cluster_id = self._config.cluster_id
         if register.cluster_id != cluster_id:
             raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {cluster_id!r}")
         self.writer.save(register)  # a crash may have left the file visible but not yet flushed
@@ -262,7 +263,8 @@ def run(config: ClusterConfig, *, advice: str = "") -> None:
         raise LogMissing(MISSING.format(config.witness.data))
     security = security_of(config, principals.WITNESS)
     lock = DirectoryLock(config.witness.data)
-    loop, context = Loop(), sockets.context()
+    loop = Loop()
+    context = sockets.context()
     authenticator = Authenticator(
         security, loop, context, authorization.NODES_ALONE, connection_limits(authorization.WITNESS)
     )

@@ -44,7 +44,8 @@ def create(path: Path, record: bytes) -> None:
 
 def save(path: Path, record: bytes) -> None:
     """Replace the membership record durably. Raises LogWriteFailed, leaving the previous one valid."""
-    spare, previous = path.with_name(SPARE_FILE), path.with_suffix(".old")
+    spare = path.with_name(SPARE_FILE)
+    previous = path.with_suffix(".old")
     try:
         _overwrite(spare, sha256(record).digest() + record)
         previous.unlink(missing_ok=True)  # left by a crash

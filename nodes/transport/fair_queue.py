@@ -159,9 +159,12 @@ class FairQueue(Generic[M]):
         """Process at most `requests_max` queued requests. Return True if more can be processed immediately."""
         now_us = now.boot_us
         self._refusal_replies_left = REFUSALS_MAX
-        budget, previous_budget, heavy_budget = self._turn_requests_max, 0, self._heavy_sender_budget(now_us)
+        budget = self._turn_requests_max
+        previous_budget = 0
+        heavy_budget = self._heavy_sender_budget(now_us)
         while self._waiting_senders and 0 < budget != previous_budget:
-            previous_budget, share = budget, max(1, budget // len(self._waiting_senders))
+            previous_budget = budget
+            share = max(1, budget // len(self._waiting_senders))
             for name, sender in list(self._waiting_senders.items()):
                 is_heavy = sender.bytes > self._heavy_sender_bytes
                 processed = self._serve_sender(
@@ -199,7 +202,8 @@ class FairQueue(Generic[M]):
         while sender.queue and processed < max(requests_max, 1):
             message, size_bytes = sender.queue[0]
             if self._should_discard(message, now):
-                requests, is_finished = 1, self._discard(message, now)
+                requests = 1
+                is_finished = self._discard(message, now)
             else:
                 in_flight_left = self._limits.in_flight_max - sender.in_flight
                 allowed_count = min(requests_max - processed, in_flight_left, sender.rate.available(now.boot_us))

@@ -109,7 +109,8 @@ class ListenerMonitor:
             self._shut_down_fds.remove(fd)
         elif self._on_peer_closed is not None:
             self._on_peer_closed(fd)
-        connection, has_sent = self._open_connections.pop(fd, None), self._on_connection_end(fd)
+        connection = self._open_connections.pop(fd, None)
+        has_sent = self._on_connection_end(fd)
         reason, self._failure_reason = self._failure_reason, None
         self._limiter.on_closed(fd)
         was_evicted, may_have_failed = fd in self._evicted_fds, fd in self._handshaking_fds

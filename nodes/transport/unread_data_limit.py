@@ -85,7 +85,8 @@ class _MonitoredPort(NamedTuple):
 
 def unread_bytes_max(socket: Socket) -> int:
     """Return the most bytes that a well-behaved connection can receive between two reads of a message."""
-    messages, frame = int(socket.get(zmq.RCVHWM)), int(socket.get(zmq.MAXMSGSIZE))
+    messages = int(socket.get(zmq.RCVHWM))
+    frame = int(socket.get(zmq.MAXMSGSIZE))
     assert messages > 0 and frame > 0, "a listener must set RCVHWM and MAXMSGSIZE"
     return (messages + _UNCOUNTED) * (frame + _ENVELOPE_BYTES) + _kernel_bytes_max()
 
@@ -129,11 +130,14 @@ class UnreadDataLimiter:
 
     def check(self) -> None:
         """Close the connections that currently exceed their limit."""
-        ports, active_fds = self._ports, set[int]()
+        ports = self._ports
+        active_fds = set[int]()
         for port in ports.values():
-            listener_fds, port.listener.active_fds = port.listener.active_fds, set()
+            listener_fds = port.listener.active_fds
+            port.listener.active_fds = set()
             active_fds |= listener_fds
-        before_s, self._last_check_s = self._last_check_s, time.monotonic()
+        before_s = self._last_check_s
+        self._last_check_s = time.monotonic()
         heartbeats_bytes = int((self._last_check_s - before_s) * HEARTBEATS_BYTES_PER_S)
         before, self._accounted_bytes = self._accounted_bytes, {}
         for fd in _open_descriptors():
@@ -154,13 +158,15 @@ class UnreadDataLimiter:
         with _MEMORY.open("rb", buffering=0) as memory:
             resident_bytes = 0
             while not self._closed.wait(GROWTH_CHECK_S):
-                before, resident_bytes = resident_bytes, int(os.pread(memory.fileno(), 64, 0).split()[1]) * PAGESIZE
+                before = resident_bytes
+                resident_bytes = int(os.pread(memory.fileno(), 64, 0).split()[1]) * PAGESIZE
                 if resident_bytes > before + GROWTH_BYTES or time.monotonic() >= self._last_check_s + CHECK_S:
                     self.check()
 
 
 def _disconnect(fd: int, port: _MonitoredPort) -> None:
-    address, owner = tcp_inspection.address_of(fd), port.listener.owner_of(fd)
+    address = tcp_inspection.address_of(fd)
+    owner = port.listener.owner_of(fd)
     if tcp_inspection.shut_down_connection(fd, address):
         port.dropped_connections.append(DroppedConnection(port.listener.name, address, owner))
 

@@ -136,7 +136,8 @@ async def create_initial_groups_and_users(
         await add_person(chat, caller, Principal(USER, ANNOUNCER), [NOTICES])
         if not guests:
             return ()
-        program, faculty = groups[0], next((name for name in groups if name.startswith("Facultad")), NOTICES)
+        program = groups[0]
+        faculty = next((name for name in groups if name.startswith("Facultad")), NOTICES)
         guest_groups = [*dict.fromkeys([program, faculty, NOTICES])]
         for person in GUESTS:
             await add_person(chat, caller, person, guest_groups)

@@ -76,7 +76,8 @@ class LockServiceStandby:
             reason = f"{self.active} is not responding"
         else:
             return None
-        previous, self.active = self.active, next(name for name in self._lock_service_names if name != self.active)
+        previous = self.active
+        self.active = next(name for name in self._lock_service_names if name != self.active)
         supervisor.kill(previous)
         command = process_cli_arguments(self._cluster.config, self.active)
         supervisor.start({self.active: [*command, "--dir", str(self._directory)]})

@@ -220,7 +220,8 @@ async def _append_batches(stream: LogStream, position: int, batches: Iterable[Ba
 
     The writes can be pipelined because no server is writing to the stream yet.
     """
-    batches, added_count = iter(batches), 0
+    batches = iter(batches)
+    added_count = 0
     while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
         begin = position + added_count
         appended = await asyncio.gather(*(stream.append(batch.data, begin + i) for i, batch in enumerate(chunk)))

@@ -273,7 +273,8 @@ def _start_machine(
 
 def _why_unresponsive(supervisor: Supervisor, config: ClusterConfig, names: Iterable[str]) -> str | None:
     """Return a message that lists the named processes that do not respond yet, or None if all do."""
-    http, pids = urls_by_process_name(config), supervisor.pids()
+    http = urls_by_process_name(config)
+    pids = supervisor.pids()
     unresponsive = [name for name in names if (fetch_status(http[name]) or {}).get("pid") != pids[name]]
     return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
 
@@ -290,7 +291,8 @@ def group_faculties_into_processes(
 
     `separate` has the arguments that run each faculty alone. `is_first` is False if other faculties already run.
     """
-    names, size = list(separate), max(max_faculties_per_process(), 1) if shared else 1
+    names = list(separate)
+    size = max(max_faculties_per_process(), 1) if shared else 1
     commands, members = {}, {}
     for start in range(0, len(names), size):
         group = names[start : start + size]

@@ -22,7 +22,8 @@ def describe_outage(cluster: ClusterOptions) -> list[str]:
 
 def unreachable_cluster_advice(cluster: ClusterOptions, faculty_id: int | None = None) -> list[str]:
     """Return the lines of advice. An unreachable faculty is named only if starting it could help."""
-    lines, flag = describe_outage(cluster), cluster.cluster_flag
+    lines = describe_outage(cluster)
+    flag = cluster.cluster_flag
     if not lines and faculty_id is not None:
         lines.append(f"To start this faculty, run on its machine:\n  aulario faculty {faculty_id} {flag}")
     return [

@@ -108,7 +108,8 @@ def build_cluster_status(config: ClusterConfig, answers: Mapping[str, Plain | No
         answer = answers[process]
         foreign = None
         if answer is not None and not ({"cluster_id": config.cluster_id} | identity).items() <= answer.items():
-            foreign, answer = describe_process(answer), None
+            foreign = describe_process(answer)
+            answer = None
         fields = {key: None if answer is None else answer.get(key) for key in (*keys, *_COMMON_KEYS)}
         return {"alive": answer is not None, "foreign": foreign, **fields}
 
@@ -202,7 +203,8 @@ def _chat_service_entry(part: ServiceConfig, state: Plain) -> Plain:
 
 def describe_process(answer: Plain) -> str:
     """Return a short description of the process that sent this `/status`."""
-    kind, cluster_id = answer.get("kind"), answer.get("cluster_id")
+    kind = answer.get("kind")
+    cluster_id = answer.get("cluster_id")
     if kind not in ("server", "witness", "faculty", "part", "web"):
         return "no process of Aulario"
     reported_name = answer.get("id") if kind == "faculty" else answer.get("name")

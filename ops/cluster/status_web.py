@@ -49,9 +49,11 @@ def _fetch_interface_status(
 ) -> Plain:
     is_local = config.server(interface.name).data.exists()
     is_expected = interface.is_required or (was_started and is_local)
-    answer, foreign = status_polling.fetch_status(interface.http), None
+    answer = status_polling.fetch_status(interface.http)
+    foreign = None
     if answer is not None and (answer.get("kind"), answer.get("cluster_id")) != ("web", config.cluster_id):
-        foreign, answer = describe_process(answer), None
+        foreign = describe_process(answer)
+        answer = None
     elif answer is None and is_local and not interface.is_required:
         # An interface of an earlier release answers only on the port of its pages.
         answer = status_polling.fetch_status(interface.url)

@@ -105,7 +105,8 @@ def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Cata
 
 def format_catalog_csv(rooms: Iterable[Room]) -> str:
     """Return the rooms as CSV, with column titles that `load_catalog` recognizes."""
-    text, rows = StringIO(), [("id", "kind", "building", "seats", "labels", "kept_for")]
+    text = StringIO()
+    rows = [("id", "kind", "building", "seats", "labels", "kept_for")]
     rows += [
         (
             room.id,

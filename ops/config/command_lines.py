@@ -24,7 +24,8 @@ def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> 
     Empty `options` are omitted. If an argument starts with `-`, all arguments go last, after `--`.
     """
     texts = [str(argument) for argument in arguments]
-    quoted_arguments, present_options = [shlex.quote(text) for text in texts], [option for option in options if option]
+    quoted_arguments = [shlex.quote(text) for text in texts]
+    present_options = [option for option in options if option]
     if any(text.startswith("-") for text in texts):
         return " ".join(["aulario", verb, *present_options, "--", *quoted_arguments])
     return " ".join(["aulario", verb, *quoted_arguments, *present_options])

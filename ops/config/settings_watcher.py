@@ -35,7 +35,9 @@ class SettingsWatcher:
     def __init__(
         self, kind: str, directory: Path, file: Path | None = None, apply: Callable[[ClusterConfig], None] | None = None
     ) -> None:
-        self._kind, self._path, self._apply = kind, file or config_path(directory), apply
+        self._kind = kind
+        self._path = file or config_path(directory)
+        self._apply = apply
         self._lock = Lock()
         self._contents: bytes | str | None = None
         self._error: str | None = None

@@ -187,7 +187,8 @@ def summarize_load(stage: LoadDriver, failover_ms: float | None) -> dict[str, An
     duplicates: Transactions decided twice, and rooms granted twice.
     violations: All invariant violations, including the two kinds above.
     """
-    config, statuses = stage.config, _count_by_status(stage.final_replies)
+    config = stage.config
+    statuses = _count_by_status(stage.final_replies)
     violation_counts: Counter[str] = Counter()
     for server in config.servers:
         with open_log_readonly(server.data) as log:

@@ -381,7 +381,8 @@ def start_web(
 
     If it exits first, the cluster keeps running and `supervise` reports the reason.
     """
-    supervisor, interface = cluster.supervisor, local_web_interface(cluster.config)
+    supervisor = cluster.supervisor
+    interface = local_web_interface(cluster.config)
     if is_exposed(address) and cluster.config.web.certificate is None:
         warn(exposed_web_warning(cluster.config, address))
     options = [] if address is None else ["--listen", str(address)]
@@ -441,7 +442,8 @@ def supervise(
         if exited and supervisor.have_all_exited(restarts=restart):
             raise OperationError("every process of the cluster has ended", supervisor.exit_error(exited[-1]).kind)
         if restart:
-            previously_refused, refused = refused, supervisor.restart_due_processes()
+            previously_refused = refused
+            refused = supervisor.restart_due_processes()
             for message in refused:
                 if message not in previously_refused:
                     warn(f"{message}; trying again")

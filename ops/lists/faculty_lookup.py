@@ -63,7 +63,8 @@ class FacultyResolver:
         new: dict[str, str] = {}
         typos: dict[str, str] = {}
         for text in sorted(unknown_names, key=lambda text: -unknown_names[text]):
-            name, key = " ".join(clean_text(text).split()), _normalize(text)
+            name = " ".join(clean_text(text).split())
+            key = _normalize(text)
             if key in existing_names or key in new or not is_name(name) or not any(map(str.isalpha, name)):
                 continue
             known_names = {} if key in confirmed_keys or len(new) > _TYPO_CHECKS_MAX else existing_names | new
@@ -77,7 +78,8 @@ class FacultyResolver:
 
 def _similarity(name: str, other: str) -> float:
     """Return how alike two normalized names are, from 0 to 1. Shared words such as *College of* do not count."""
-    words, other_words = name.split(), other.split()
+    words = name.split()
+    other_words = other.split()
     remainder = "".join(word for word in words if word not in other_words)
     other_rest = "".join(word for word in other_words if word not in words)
     if max(len(name), len(other)) < _TYPO_CHARS_MIN or re.findall(r"\d+", name) != re.findall(r"\d+", other):

@@ -52,7 +52,8 @@ def describe_refusal(error: InvalidImportFile, source: DecodedFile, options: Lis
         titles = truncate_for_message(", ".join(column.title for column in header.columns if column.title))
         error.diagnostic = error.diagnostic._replace(code="no_column", values=(PROGRAM, titles))
     table = detect_time_columns(read_columns(sheet, SECTIONS, options.columns, options.roles), options)
-    has_times, is_explicit = bool(table.column_indexes(HOURS, FROM, *WEEKDAYS)), options.columns is not None
+    has_times = bool(table.column_indexes(HOURS, FROM, *WEEKDAYS))
+    is_explicit = options.columns is not None
     needed_roles = [PROGRAM, *_ROLES_BY_ERROR.get(code, ()), SEATS]
     if code == "no_faculty" and not has_times:
         table = mark_named_extra_columns(read_columns(sheet, REQUEST_COLUMNS, options.columns, options.roles))

@@ -61,8 +61,11 @@ class RequestBuilder:
         *,
         has_dates: bool,
     ) -> None:
-        self._table, self._room_finder = table, rooms
-        self._options, self._row_parser, notes = options, row_parser, row_parser.notes
+        self._table = table
+        self._room_finder = rooms
+        self._options = options
+        self._row_parser = row_parser
+        notes = row_parser.notes
         self.ids = TransactionIds(options.term)
         self.enrollments = Enrollments(table, notes)
         self._enrollments_without_notes = Enrollments(table, Diagnostics())
@@ -116,7 +119,8 @@ class RequestBuilder:
         row_id = next(filter(None, (cell_at(rows[0], index) for index in self._id_columns)), "")
         stated = self._stated_fields_with_seats if seats or self.enrollments.is_stated(rows) else self._stated_fields
         if (accounts := self.accounts.read(rows)) is not None:
-            requirements, stated = requirements._replace(accounts=accounts), _with_accounts(stated)
+            requirements = requirements._replace(accounts=accounts)
+            stated = _with_accounts(stated)
         fit = None if requirements == ANY else requirements
         content = parsed_row.faculty_id, parsed_row.program, parsed_row.classrooms, parsed_row.labs
         has_crn = bool(self._table.cell(rows[0], CRN))
@@ -125,7 +129,10 @@ class RequestBuilder:
 
     def _with_meanings(self, request: ImportedRequest, rows: Sequence[Row]) -> ImportedRequest:
         """Record which meanings shaped a request, and which section its rows name without them."""
-        kinds, arguments, names, listed_weeks = set(), set[object](), set(), 0
+        kinds = set()
+        arguments = set[object]()
+        names = set()
+        listed_weeks = 0
         for row in rows:
             original = row
             for index, cell in row.meaning.replaced_cells:

@@ -149,7 +149,8 @@ class RequestImport:
             return self
         group_of = {member.transaction_id: group.request for group in groups for member in group.members}
         requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
-        typed_times, rows = dict(self.times_texts), dict(self.source_rows)
+        typed_times = dict(self.times_texts)
+        rows = dict(self.source_rows)
         for members, request in groups:
             typed_times[request.transaction_id] = typed_times[members[0].transaction_id]
             rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))

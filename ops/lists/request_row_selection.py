@@ -23,7 +23,8 @@ def drop_hidden_and_join_merged(table: DetectedTable) -> DetectedTable:
     notes = Diagnostics(table.notes)
     if hidden := [row for row in table.rows if row.is_hidden]:
         notes.add("hidden", rows=hidden)
-    times, names = table.column_indexes(HOURS, FROM, *WEEKDAYS), table.column_indexes(PROGRAM)
+    times = table.column_indexes(HOURS, FROM, *WEEKDAYS)
+    names = table.column_indexes(PROGRAM)
     rows = list(
         join_merged_rows(
             [row for row in table.rows if not row.is_hidden],
@@ -60,7 +61,9 @@ def without_rows_of_copied_sheets(table: DetectedTable, *, merges_sections: bool
         if (column.field != IGNORED or (column.title and index not in ids))
         and all(index in rows[0].file_columns for rows in sheets)
     ]
-    notes, kept_rows, earlier = Diagnostics(table.notes), [], Counter[tuple[str, ...]]()
+    notes = Diagnostics(table.notes)
+    kept_rows = []
+    earlier = Counter[tuple[str, ...]]()
     for rows in sheets:
         keys = [tuple(cell_at(row, index) for index in compared) for row in rows]
         copies = earlier & Counter(keys)
@@ -78,7 +81,9 @@ def without_rows_of_copied_sheets(table: DetectedTable, *, merges_sections: bool
 
 def without_totals(table: DetectedTable) -> DetectedTable:
     """Return the table without its totals and subtotals."""
-    notes, rows, group_start = Diagnostics(table.notes), list[Row](), 0
+    notes = Diagnostics(table.notes)
+    rows = list[Row]()
+    group_start = 0
     for row in table.rows:
         if rows and rows[-1].sheet != row.sheet:
             group_start = len(rows)

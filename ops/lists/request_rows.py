@@ -215,11 +215,13 @@ class RequestRowParser:
         def find_known_names(order: Sequence[int]) -> set[str]:
             return names.intersection(self._program_name(order, row) for row in table.rows)
 
-        best_order, known_names = columns, find_known_names(columns)
+        best_order = columns
+        known_names = find_known_names(columns)
         for order in islice(permutations(columns), 1, None):
             # Another list may have another order. A row that lost its known name would be booked twice.
             if (found_names := find_known_names(order)) > known_names:
-                best_order, known_names = list(order), found_names
+                best_order = list(order)
+                known_names = found_names
         if best_order != columns:
             self.notes.add("name_order", ", ".join(map(table.title, best_order)))
         return best_order

@@ -138,7 +138,8 @@ def replace_room_names_with_counts(table: DetectedTable) -> DetectedTable:
     indexes = {column.title: index for index, column in enumerate(table.columns)}
     if not indexes.keys() >= set(_TITLES):
         return table
-    notes, rows = Diagnostics(table.notes), []
+    notes = Diagnostics(table.notes)
+    rows = []
     for row in table.rows:
         cells = [cell_at(row, indexes[title]) for title in _TITLES[1:]]
         if "ended" in indexes and cell_at(row, indexes["ended"]):

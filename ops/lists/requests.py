@@ -397,7 +397,9 @@ def _apply_cross_listings(
     term: TermDetails,
 ) -> RequestImport:
     """Offer to combine each group, and combine those whose sections already share a request in the term."""
-    combinable, combined, room_choices = [], [], dict(result.room_choices)
+    combinable = []
+    combined = []
+    room_choices = dict(result.room_choices)
     clashes = set()
     for group in separate_parallel_groups(groups, sections, builder.room_keys):
         members = [result.requests[index] for index in group.members]

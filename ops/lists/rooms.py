@@ -112,7 +112,8 @@ def read_rooms(
     answers = answers or Answers()
     source = read_candidate_tables(data, verbatim=verbatim)
     roles = {value_key(name): role for name, role in answers.roles}
-    header, earlier = None, KeptAnswers()
+    header = None
+    earlier = KeptAnswers()
     if directory is not None and directory.format_level >= TABLES_LEVEL:
         header = ListHeader(source, sheets, ROOMS)
         records = [record for record in directory.import_answers if ROOM_LISTS in record.faculty_ids]
@@ -148,7 +149,8 @@ def read_rooms(
     parser.note_unknown_faculties()
     parser.note_unused_labs(entries)
     rooms = _mark_joined_rooms(_merge_duplicate_rooms(entries, parser), parser.notes)
-    change, answered = None, {value_key(meaning.column) for meaning in answers.meanings}
+    change = None
+    answered = {value_key(meaning.column) for meaning in answers.meanings}
     for row in table.rows:
         if row.meaning.new_value and value_key(row.meaning.new_value[0]) not in answered:
             parser.problems.add("new_value", *row.meaning.new_value, rows=[row])
@@ -169,7 +171,8 @@ def read_rooms(
         except CatalogInvalid as error:
             for problem in error.problems:
                 parser.problems.add("catalog", problem)
-    notes, problems = parser.notes.all(), parser.problems.all()
+    notes = parser.notes.all()
+    problems = parser.problems.all()
     return RoomImport(
         columns=table.columns,
         rooms=rooms,
@@ -236,7 +239,8 @@ class _RoomRowParser:
         self._faculties = faculties
         self._unknown_faculties: dict[str, list[Row]] = {}
         self._building_spellings: dict[str, str] = {}
-        self.notes, self.problems = Diagnostics(table.notes), Diagnostics()
+        self.notes = Diagnostics(table.notes)
+        self.problems = Diagnostics()
         sheet_fields = {_field_from_sheet(row.sheet) for row in table.rows if row.sheet is not None}
         if table.column_index(TYPE) is None and TYPE not in sheet_fields:
             self.notes.add("no_types")

@@ -18,7 +18,8 @@ class EventSelection:
     """The events that meet the criteria, apart from `since` and `until`. Valid until the history changes."""
 
     def __init__(self, history: RequestHistory, criteria: EventCriteria) -> None:
-        self.history, self._criteria = history, criteria
+        self.history = history
+        self._criteria = criteria
         terms = history.terms.values()
         self.room_names = list(dict.fromkeys(name for term in terms for name in (*term.catalog.ids, *term.former)))
         self.subject = EventFilter(

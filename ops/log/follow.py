@@ -131,7 +131,8 @@ class LogTailer:
                 f"of cluster {new_identity.cluster_id!r}; "
                 f"expected server {old_identity.node!r} of cluster {old_identity.cluster_id!r}"
             )
-        commit_seq, seq = log.commit_seq(), self._last_read_head.seq
+        commit_seq = log.commit_seq()
+        seq = self._last_read_head.seq
         lag_note = f" once it has caught up (now at seq {commit_seq})" if commit_seq < seq else ""
         self._print_notice(
             f"the log in {self._data_dir} was replaced: continuing in the new one after seq {seq}{lag_note}"

@@ -42,7 +42,8 @@ class LocalLog:
     """
 
     def __init__(self, load_config: Callable[[], ClusterConfig], data_dir: Path | None = None) -> None:
-        self._load_config, self._data_dir = load_config, data_dir
+        self._load_config = load_config
+        self._data_dir = data_dir
         self._history: RequestHistory | None = None
         self._file_version = Path(), 0
 

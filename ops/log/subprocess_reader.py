@@ -34,7 +34,8 @@ class SubprocessKilled(ChildTerminated):
 
     def __init__(self, path: Path, exit_code: int) -> None:
         super().__init__(f"the process reading {_describe_log_path(path)} was terminated: exit status {exit_code}")
-        self.path, self.exit_code = path, exit_code
+        self.path = path
+        self.exit_code = exit_code
 
     def __reduce__(self) -> tuple[type[SubprocessKilled], tuple[Path, int]]:
         return type(self), (self.path, self.exit_code)  # a child passes on the error if its own child is killed

@@ -67,7 +67,8 @@ def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Itera
             # The server stores its commit point only with its next write, but the parent can ask the primary sooner.
             uncommitted_seq = log.recent_uncommitted_seq(POLL_S) if is_quick else 0
             if time.monotonic() >= due_s or len(notices) != notices_sent or uncommitted_seq:
-                notices_sent, due_s = len(notices), time.monotonic() + SILENT_S
+                notices_sent = len(notices)
+                due_s = time.monotonic() + SILENT_S
                 yield LogUpdate(tuple(chunk), log.commit_seq(), True, notices[-1] if notices else None, uncommitted_seq)
             timeout_s = QUICK_POLL_S if is_quick else POLL_S
             while poller.poll(1_000 * timeout_s):

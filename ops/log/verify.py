@@ -73,7 +73,9 @@ def verify_log(data: Path, config: ClusterConfig | None, evidence: CheckpointEvi
         check_backup_is_complete(data, log)
         missing_history, empty_history = _check_lost_checkpoint_file(log, evidence, genuine_checkpoints)
         matching_seqs = tuple(_matching_checkpoint_seqs(log, genuine_checkpoints))
-        own_server, node, findings = server_of_data_dir(data, config), log.identity.node, list[str]()
+        own_server = server_of_data_dir(data, config)
+        node = log.identity.node
+        findings = list[str]()
         if own_server is not None and own_server.name != node:
             findings.append(f"this is the directory of server {own_server.name}, but the log is of server {node}")
         findings += [*missing_history, *_find_contradicted_checkpoints(log, genuine_checkpoints, matching_seqs)]
@@ -161,7 +163,8 @@ def _find_useless_checkpoint_files(
 
     The reason given is that of the file's newest checkpoint that is not forged.
     """
-    identity, head_seq = log.identity, log.head().seq
+    identity = log.identity
+    head_seq = log.head().seq
     for path, all_saved in evidence.saved_checkpoints.items():
         saved_checkpoints = [item for item in all_saved if not is_forged(item)]
         if not saved_checkpoints:
@@ -224,7 +227,8 @@ def _find_contradicted_checkpoints(
 
     `matching_seqs` holds the sequence numbers of the checkpoints that match the log.
     """
-    identity, head_seq = log.identity, log.head().seq
+    identity = log.identity
+    head_seq = log.head().seq
     mismatch_message, truncation_message = "", ""
     for signed_checkpoint in genuine_checkpoints:
         problem = _describe_missing_event(log, signed_checkpoint.checkpoint) or find_contradiction(
@@ -249,7 +253,8 @@ def _find_altered_range(
     log: EventLog, genuine_checkpoints: CheckpointLocations, matching_seqs: Sequence[int]
 ) -> tuple[int, int] | None:
     """Return the range of events in which the log first differs from its checkpoints, or None."""
-    intact_seq, head_seq = max(matching_seqs, default=0), log.head().seq
+    intact_seq = max(matching_seqs, default=0)
+    head_seq = log.head().seq
     for signed_checkpoint in genuine_checkpoints:
         if (
             intact_seq < signed_checkpoint.checkpoint.seq <= head_seq
@@ -272,7 +277,8 @@ def _describe_divergence(matching_seqs: Sequence[int], seq: int) -> str:
 
 def _describe_missing_event(log: EventLog, checkpoint: Checkpoint) -> str | None:
     """Return a message if the log lacks an event that the server signed before its data directory was recreated."""
-    identity, head_seq = log.identity, log.head().seq
+    identity = log.identity
+    head_seq = log.head().seq
     if (checkpoint.cluster_id, checkpoint.node) != (identity.cluster_id, identity.node) or checkpoint.seq <= head_seq:
         return None
     if checkpoint.incarnation == identity.incarnation:

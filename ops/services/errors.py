@@ -22,7 +22,9 @@ class InvalidInput(OperationError):
         self, field: str, key: str, values: Mapping[str, object] | None = None, kind: ErrorKind = USAGE
     ) -> None:
         super().__init__(key, kind)
-        self.field, self.key, self.values = field, key, values or {}
+        self.field = field
+        self.key = key
+        self.values = values or {}
 
     def text(self, translate: Translations | None = None, name_field: Callable[[str], str] = str) -> str:
         """Return the message, by default in English. `name_field` returns the front end's name for a field."""

@@ -41,7 +41,8 @@ class UnknownName(LookupError):
 
     def __init__(self, kind: str, name: str) -> None:
         super().__init__(f"there is no {kind} {name}")
-        self.kind, self.name = kind, name
+        self.kind = kind
+        self.name = name
 
 
 def resolve_filters(
@@ -79,7 +80,8 @@ def timetable_row(
     dated_times = meeting_dates(history, meeting, seq) if meeting.weeks else None
     dates = date_limits_in_words(dated_times, translate) if dated_times and dated_times.calendar else ""
     requirements = requirements_of(history, meeting, seq)
-    also, details = "; ".join(requirements.also), dict(requirements.details)
+    also = "; ".join(requirements.also)
+    details = dict(requirements.details)
     return {**meeting_export_row(meeting), **non_empty_fields(also=also, dates=dates, details=details)}
 
 

@@ -17,7 +17,8 @@ def person_in_words(history: RequestHistory, seq: int, translate: Translations) 
 
 def actor_in_words(history: RequestHistory, seq: int, actor: str, translate: Translations) -> str:
     """Return who caused an event and in which role, such as `Olga Núñez · Operator (local)`."""
-    person, role = person_in_words(history, seq, translate), role_in_words(history, actor, translate)
+    person = person_in_words(history, seq, translate)
+    role = role_in_words(history, actor, translate)
     attribution = history.attribution(seq)
     if attribution is not None and attribution.via == CONSOLE:
         # A console session is named after its key, such as an operator who books in a faculty's role.

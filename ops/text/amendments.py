@@ -56,7 +56,8 @@ def detail_changes_in_words(
     if new_requirements.needs != old_requirements.needs:
         needs = join_with_and(new_requirements.needs, translate)
         yield translate("effects.needs", needs=needs) if needs else translate("effects.needs_removed")
-    old_details, details = dict(old_requirements.details), dict(new_requirements.details)
+    old_details = dict(old_requirements.details)
+    details = dict(new_requirements.details)
     for name in sorted(old_details.keys() | details.keys()):
         label = translate.table("request.details").get(name, "").lower() or name
         if name not in details:
@@ -95,7 +96,8 @@ def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) 
     """Group sorted dates by weekday, and join the weekdays that begin and end together."""
 
     def covers_date_range(own_days: Sequence[date], first: date, last: date) -> bool:
-        before, after = own_days[0] - timedelta(weeks=1), own_days[-1] + timedelta(weeks=1)
+        before = own_days[0] - timedelta(weeks=1)
+        after = own_days[-1] + timedelta(weeks=1)
         while before >= first and calendar.break_on(before):
             before -= timedelta(weeks=1)
         while after <= last and calendar.break_on(after):
@@ -123,7 +125,8 @@ def _pattern_in_words(
 ) -> str:
     if len(days) == 1:
         return f"{date_in_words(days[0], translate)}, {time_range_in_words(start, end)}"
-    weekdays, selected_days = {day.weekday() for day in days}, set(days)
+    weekdays = {day.weekday() for day in days}
+    selected_days = set(days)
     midnights = (weekday * SLOTS_A_DAY for weekday in weekdays)
     hours = sorted_hours((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
     # A range ends at a meeting of the same pattern that is not affected.

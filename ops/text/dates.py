@@ -130,7 +130,9 @@ def _schedule_in_words(
     dated_times: DatedTimes, calendar: TermCalendar, translate: Translations, *, with_hours: bool
 ) -> str:
     """Describe meetings that each have their own weeks: the weekly ones with their dates, and then single meetings."""
-    times, weekly_spans, single_spans = dated_times.times, list[Span](), list[Span]()
+    times = dated_times.times
+    weekly_spans = list[Span]()
+    single_spans = list[Span]()
     if not times:
         return translate("dates.never" if Times.of(dated_times.hours) else "dates.cancelled")
     if without_weeks(dated_times.hours) == WHOLE_DAYS:
@@ -161,11 +163,10 @@ def _weekly_dates_in_words(
         meetings = (times_within_term(calendar, Times((span,)), skips_breaks) for span in selected_spans)
         return sorted(chain.from_iterable(map(calendar.occurrences, meetings)))
 
-    occurrences, possible = (
-        occurrences_of_spans(spans),
-        occurrences_of_spans((start, end, ALL_WEEKS) for start, end, _ in spans),
-    )
-    days, patterns = {occurrence.day for occurrence in occurrences}, _weekly_patterns(occurrences, calendar)
+    occurrences = occurrences_of_spans(spans)
+    possible = occurrences_of_spans((start, end, ALL_WEEKS) for start, end, _ in spans)
+    days = {occurrence.day for occurrence in occurrences}
+    patterns = _weekly_patterns(occurrences, calendar)
     ranges: dict[bool, list[tuple[date, date]]] = {True: [], False: []}
     for has_meeting, run in groupby(dict.fromkeys(occurrence.day for occurrence in possible), key=days.__contains__):
         run_days = list(run)
@@ -196,7 +197,8 @@ def _describe_limited_times(
     if not occurrences:
         return translate("dates.never"), False
     all_occurrences = dated_times._replace(stored=Times.of(dated_times.hours)).occurrences()
-    days, ranges = {occurrence.day for occurrence in occurrences}, dated_times.date_ranges()
+    days = {occurrence.day for occurrence in occurrences}
+    ranges = dated_times.date_ranges()
     has_whole_days = occurrences == [occurrence for occurrence in all_occurrences if occurrence.day in days]
     if has_whole_days and (len(ranges) <= _RANGES_MAX or _weekdays(occurrences) == _weekdays(all_occurrences)):
         return _ranges_in_words(ranges, translate), False
@@ -233,7 +235,8 @@ def _weekly_patterns(occurrences: Iterable[Occurrence], calendar: TermCalendar) 
 def _pattern_in_words(
     pattern: Collection[Occurrence], all_occurrences: Iterable[Occurrence], translate: Translations
 ) -> str:
-    days, weekdays = {occurrence.day for occurrence in pattern}, _weekdays(pattern)
+    days = {occurrence.day for occurrence in pattern}
+    weekdays = _weekdays(pattern)
     if len(days) == 1:
         times = [time_range_in_words(occurrence.start, occurrence.end) for occurrence in pattern]
         return f"{date_in_words(min(days), translate)}, {join_with_and(times, translate)}"

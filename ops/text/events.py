@@ -229,9 +229,12 @@ def _join_first_names(names: Sequence[str]) -> str:
 
 
 def _request_event_in_words(booking: Booking, translate: Translations) -> str:
-    schedule, parameters, (classrooms, labs, mobile) = schedule_of_booking(booking), booking.parameters, booking.rooms
+    schedule = schedule_of_booking(booking)
+    parameters = booking.parameters
+    classrooms, labs, mobile = booking.rooms
     rooms = named_rooms([placement.room for placement in schedule.placements], translate)
-    name, times = booking.at(booking.history.seq).name, meetings_in_words(schedule.when, translate)
+    name = booking.at(booking.history.seq).name
+    times = meetings_in_words(schedule.when, translate)
     key, day = request_event_key(booking, translate)
     if booking.rejection is not None:
         key = f"request_{booking.rejection.cause}"

@@ -138,7 +138,8 @@ def full_slots_in_words(preview: ListPreview, translate: Translations) -> Iterat
         rooms = translate("plan.rooms", count=len(slot.rooms))
         if needs := [*([translate("plan.seats", count=slot.seats)] if slot.seats else ()), *slot.needs]:
             rooms = translate("plan.rooms_with", rooms=rooms, needs=join_with_and(needs, translate))
-        times_text, count = hours_with_full_day_names(slot.hours, translate), len(slot.sections) + slot.allocated
+        times_text = hours_with_full_day_names(slot.hours, translate)
+        count = len(slot.sections) + slot.allocated
         if preview.calendar is not None and weeks_in(slot.hours).bit_count() == 1:
             times_text = requested_times_in_words(slot.hours, preview.calendar, translate)
         sentence = translate("plan.full_slot", when=times_text[:1].upper() + times_text[1:], count=count, rooms=rooms)

@@ -45,7 +45,8 @@ def translate_refusal(reason: str | None, translate: Translations) -> str:
     if reason is None or translate.language == ENGLISH:
         return reason or ""
     if isinstance(reason, DetailedReason):
-        text, held_room = _translate_reason_code(reason.code, reason.values, translate), HeldRoom.from_reason(reason)
+        text = _translate_reason_code(reason.code, reason.values, translate)
+        held_room = HeldRoom.from_reason(reason)
         return text if held_room is None else f"{text} {held_room_in_words(held_room, translate)}"
     for code, pattern in _LEGACY_PATTERNS.items():
         if match := re.fullmatch(pattern, reason):

@@ -120,7 +120,8 @@ def request_in_words(
     if requirements and (requirements.schedule or (weeks and calendar)):
         return f"{requested_text}, {requested_times_in_words(requirements.times, calendar, translate)}"
     if weeks:
-        days, count = hours_with_full_day_names(hours, translate), weeks.bit_count()
+        days = hours_with_full_day_names(hours, translate)
+        count = weeks.bit_count()
         return translate(
             "reason.hours_in_weeks", count=count, rooms=requested_text, hours=days, weeks=weeks_in_words(weeks)
         )
@@ -135,7 +136,8 @@ def room_counts_in_words(translate: Translations, classrooms: int, labs: int, *,
     """Describe a number of classrooms and labs in words. A count of zero is omitted or, with `is_whole`, put last."""
     if not (classrooms or labs or is_whole):
         return translate("reason.spread")
-    classrooms_text, labs_text = translate("reason.classrooms", count=classrooms), translate("reason.labs", count=labs)
+    classrooms_text = translate("reason.classrooms", count=classrooms)
+    labs_text = translate("reason.labs", count=labs)
     if not classrooms:
         classrooms_text, labs_text = labs_text, classrooms_text
     return (

@@ -51,7 +51,8 @@ def change_in_words(change: FieldChange, calendar: TermCalendar | None, translat
         return (" / ".join(value) if isinstance(value, tuple) else str(value)) or translate("imports.no_value")
 
     label = translate.table("imports.fields").get(field.replace(".", "_"), field.removeprefix(DETAILS))
-    before, after = describe_value(change.before), describe_value(change.after)
+    before = describe_value(change.before)
+    after = describe_value(change.after)
     if field == SECTIONS and sorted(change.before) == sorted(change.after) and change.before[1:]:
         before = ", ".join(change.before)  # they were separate, and a slash would say that they share a class
     return ValueChange(field, label, before, after, change.is_conflict)

@@ -17,7 +17,8 @@ def exceptions_in_words(effect: BookingEffect, translate: Translations) -> Itera
     before, after, calendar = effect.old_requirements, effect.requirements, effect.calendar
     if calendar is None or not (before.hours and after.hours and effect.removed) or before.times == after.times:
         return
-    old, new = Series.of(before, calendar), Series.of(after, calendar)
+    old = Series.of(before, calendar)
+    new = Series.of(after, calendar)
     if not new.pattern or old.pattern == new.pattern or (before.hours == after.hours and not after.series):
         return
     yield from _earlier_exceptions_in_words(old, new, translate)
@@ -54,7 +55,9 @@ def _paused_days_in_words(old: Series, new: Series, translate: Translations) -> 
     """Describe the meetings that the new pattern puts within a cancelled range of days."""
     if not old.paused | old.restored:
         return
-    meetings, cancelled, restored = set(new.meetings), set(new.cancelled_meetings), set(new.restored_meetings)
+    meetings = set(new.meetings)
+    cancelled = set(new.cancelled_meetings)
+    restored = set(new.restored_meetings)
     changed = sorted(set(old.meetings) - set(old.irregular_meetings) - meetings)
     for meeting, successor in old.match_meetings_to(new, changed).items():
         if successor in restored and successor in meetings:

@@ -79,8 +79,10 @@ def describe_lifecycle_steps(
     section = "request.steps" if for_registrar else "story"
     rooms = booking.term.catalog.names(sum(booking.proposed_rooms, ()))
     for step in booking.timeline():
-        person, reason = person_in_words(history, step.seq, translate), translated_reason(step.reason or "", translate)
-        who, why = person or role_in_words(history, step.actor, translate), f": {reason}" if reason else "."
+        person = person_in_words(history, step.seq, translate)
+        reason = translated_reason(step.reason or "", translate)
+        who = person or role_in_words(history, step.actor, translate)
+        why = f": {reason}" if reason else "."
         # `signed` sentences do not name who acted, so they end with the person.
         signed, others = [], []
         match step.kind:

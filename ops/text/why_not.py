@@ -17,7 +17,8 @@ def explain_why_not(
 ) -> list[tuple[RoomReason, str]]:
     """Return each reason with its sentence."""
     booking = reader.view(history.booking_by_number(number, at=number))
-    catalog, position = booking.term.catalog_at(number), booking.term.position_of(room)
+    catalog = booking.term.catalog_at(number)
+    position = booking.term.position_of(room)
     values = {
         "room": room,
         "seats": catalog.rooms[position].seats if position is not None and position < len(catalog.rooms) else 0,

@@ -26,7 +26,8 @@ def build_workbook(columns: Sequence[str], rows: Iterable[Sequence[str | int | f
         date = workbook.add_format({"num_format": "yyyy-mm-dd hh:mm:ss"})
         sheet.write_row(0, 0, columns, workbook.add_format({"bold": True}))
         zoned = workbook.add_format({"bold": True, "num_format": f'@" ({zone_name()})"'})
-        last, dates = 0, set()
+        last = 0
+        dates = set()
         for last, row in enumerate(rows, 1):
             for column, value in enumerate(row):
                 if isinstance(value, str):

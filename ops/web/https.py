@@ -28,7 +28,9 @@ class ReloadingCertificate:
 
     def __init__(self, path: Path, key_path: Path, host: str | None) -> None:
         """Raises ConfigError."""
-        self._path, self._key_path, self._host = path, key_path, host
+        self._path = path
+        self._key_path = key_path
+        self._host = host
         self._lock = threading.Lock()  # another thread serves the status
         self._contents = self._read_files()
         self._current = load_certificate(path, key_path, host)

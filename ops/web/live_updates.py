@@ -156,7 +156,8 @@ class LiveUpdateHub:
             "turns": turns,
         }
         self._recent_frames.append(json.dumps(frame, ensure_ascii=False, separators=(",", ":")))
-        emitted, self._frame_emitted = self._frame_emitted, asyncio.Event()
+        emitted = self._frame_emitted
+        self._frame_emitted = asyncio.Event()
         emitted.set()
 
 

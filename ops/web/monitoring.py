@@ -88,7 +88,8 @@ def _build_status(
     oidc: OidcSessions | None,
 ) -> dict[str, Any]:
     is_connecting = follower.is_connecting()  # read first, or `reason` could be from before it connected
-    client, reason = follower.primary.client, follower.why_not_ready()
+    client = follower.primary.client
+    reason = follower.why_not_ready()
     status = {
         "kind": "web",
         "name": interface.name,
@@ -116,7 +117,8 @@ class _WebMetrics(Collector):
     """Report the interface's requests under the same names as a faculty's, so that dashboards can add them."""
 
     def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
-        self._config, self._follower = config, follower
+        self._config = config
+        self._follower = follower
 
     def collect(self) -> Iterator[Metric]:
         is_ready = self._follower.why_not_ready() is None

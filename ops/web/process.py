@@ -89,7 +89,8 @@ class _WebServer(uvicorn.Server):
 
     async def main_loop(self) -> None:
         """Wait for the signal to exit. uvicorn's own loop would poll for it ten times a second."""
-        loop, was_signalled = asyncio.get_running_loop(), asyncio.Event()
+        loop = asyncio.get_running_loop()
+        was_signalled = asyncio.Event()
         self._wake_main_loop = partial(loop.call_soon_threadsafe, was_signalled.set)
         while not await self.on_tick(0):  # this also updates the Date header
             self._limiter.close_overdue()

@@ -120,7 +120,8 @@ class ReadinessMiddleware:
 
     def _with_position_headers(self, scope: Scope, send: Send, is_unconfirmed: bool) -> Send:
         history = self._follower.history
-        seq_before, current_until_us = history.seq, self._follower.current_until_us() if is_unconfirmed else None
+        seq_before = history.seq
+        current_until_us = self._follower.current_until_us() if is_unconfirmed else None
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
@@ -148,7 +149,8 @@ class ReadinessMiddleware:
     def _with_position_cookie(self, request: Request, send: Send) -> Send:
         async def send_with_cookie(message: Message) -> None:
             if message["type"] == "http.response.start" and self._follower.history.seq >= _seen_seq(request):
-                response, position = Response(), str(self._follower.history.seq)
+                response = Response()
+                position = str(self._follower.history.seq)
                 sessions.set_cookie(request, response, _position_cookie_name(request), position, POSITION_COOKIE_S)
                 MutableHeaders(scope=message).append("Set-Cookie", response.headers["Set-Cookie"])
             await send(message)

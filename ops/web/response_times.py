@@ -55,12 +55,14 @@ class ResponseTimeMiddleware(Collector):
         )
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        request, began_ns = _TimedRequest(), time.monotonic_ns()
+        request = _TimedRequest()
+        began_ns = time.monotonic_ns()
         _current_request.set(request)
 
         async def send_and_measure(message: Message) -> None:
             if message["type"] == "http.response.start":
-                status, latency_us = f"{message['status'] // 100}xx", (time.monotonic_ns() - began_ns) // 1_000
+                status = f"{message['status'] // 100}xx"
+                latency_us = (time.monotonic_ns() - began_ns) // 1_000
                 self._by_route.series(*_method_and_route(scope), status).observe(latency_us)
                 # A sign-in with OpenID Connect ends with a GET, which mostly waits for the provider.
                 if request.is_write and status != "4xx" and scope["method"] != "GET":

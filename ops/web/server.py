@@ -187,7 +187,8 @@ def render_template(request: Request, template: str, status: int = 200, **values
     """
     site: SiteContext = request.app.state.site
     texts = translations_for(request)
-    path, person = request.url.path, current_user(request)
+    path = request.url.path
+    person = current_user(request)
     entries = _navigation_entries(request)
     current_entry = _current_entry(entries, path)
     freshness = site.freshness()
@@ -215,7 +216,8 @@ def render_template(request: Request, template: str, status: int = 200, **values
 
 
 def _navigation_entries(request: Request) -> list[NavigationEntry]:
-    parts, person = get_site_context(request).apps, current_user(request)
+    parts = get_site_context(request).apps
+    person = current_user(request)
     if is_requester(request):
         return [entry for part in parts for entry in part.requester_navigation]
     entries = [entry for part in parts for entry in part.navigation if person and entry.is_visible_to(person)]

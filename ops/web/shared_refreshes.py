@@ -46,7 +46,9 @@ class SharedRefreshMiddleware:
 
     def __init__(self, app: ASGIApp, hub: LiveUpdateHub, exempt_prefixes: Sequence[str] = ()) -> None:
         """Wrap `app`. `exempt_prefixes` lists path prefixes with their own authentication, which are never shared."""
-        self._app, self._live_update_hub, self._exempt_prefixes = app, hub, tuple(exempt_prefixes)
+        self._app = app
+        self._live_update_hub = hub
+        self._exempt_prefixes = tuple(exempt_prefixes)
         self._render_tasks: dict[_RenderingKey, asyncio.Task[list[Message]]] = {}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:

@@ -82,7 +82,8 @@ class DetailedReason(str):
     def of(cls, text: str, code: str, values: ReasonValues) -> "DetailedReason":
         """Attach a code and values to `text`."""
         reason = cls(text)
-        reason.code, reason.values = str(code), values
+        reason.code = str(code)
+        reason.values = values
         return reason
 
 

@@ -30,7 +30,8 @@ def allocations_after(
     for fields in event.changes:
         changes.setdefault((fields[0], fields[1]), []).append(PlacementMoved(*fields))
     amendments = {(fields[0], fields[1]): Amended(*fields) for fields in event.amendments}
-    scope, allocations = Times.during(event.at), {}
+    scope = Times.during(event.at)
+    allocations = {}
     for key in (*changes, *(key for key in amendments if key not in changes)):
         old_requirements, placements = current(key)
         requirements = old_requirements

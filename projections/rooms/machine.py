@@ -96,7 +96,8 @@ class RoomsMachine:
         if zone not in self._settings_by_zone:
             assert zone is not None
             local_time = partial(self._time_in_zone, ZoneInfo(zone))
-            configured, today = self._settings_by_zone[None], partial(date_of, local_time)
+            configured = self._settings_by_zone[None]
+            today = partial(date_of, local_time)
             self._settings_by_zone[zone] = replace(configured, today=today, local_time=local_time)
         return self._settings_by_zone[zone]
 
@@ -112,7 +113,8 @@ class RoomsMachine:
 
     def decide(self, command: Any, now_us: int) -> Decision:
         """Decide a command without modifying the state. Invalid values are refused, never raised."""
-        state, kind = self.inventory, type(command)
+        state = self.inventory
+        kind = type(command)
         # Programs send these by the thousand. Without rules to check, their events need no stamp and stay short.
         is_plain = (kind is Reserve or kind is Answer) and command.attribution is None
         if is_plain and not (state.terms_with_rules and find_term_with_rules(state, command)):
@@ -128,7 +130,8 @@ class RoomsMachine:
 
     def decide_at(self, command: Any, now_us: int, moment: Moment | None) -> Decision:
         """Like `decide`, but at a given local time instead of that of `now_us`. Previews have no log time."""
-        state, attribution = self.inventory, getattr(command, "attribution", None)
+        state = self.inventory
+        attribution = getattr(command, "attribution", None)
         moment = moment or self.moment_at(now_us)
         term = find_term_with_rules(state, command) if state.terms_with_rules else None
         decide: Callable[[Any, int], Decision] = self._decide

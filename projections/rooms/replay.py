@@ -100,7 +100,8 @@ class EventDigest:
     """
 
     def __init__(self) -> None:
-        self._hash, self._seq = sha256(), 0
+        self._hash = sha256()
+        self._seq = 0
 
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
         """Add the next batches, or return the first malformed event, which a partial replay may have skipped."""

@@ -122,7 +122,8 @@ class TimingConfig:
 
     def _check_interval_order(self, order: IntervalConstraint) -> None:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
-        lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)
+        lesser_ms = getattr(self, lesser)
+        greater_ms = getattr(self, greater)
         if not order.holds(lesser_ms, greater_ms):
             relation = "<=" if order.equal_allowed else "<"
             reason = f"must be {relation} {greater}, but {lesser_ms} is not {relation} {greater_ms}"

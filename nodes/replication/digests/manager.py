@@ -176,7 +176,8 @@ class DigestManager:
         if own_digest is None:
             return
         self._confirm_agreed_digest()
-        differing, outliers = comparer.differing_peers(), comparer.outliers()
+        differing = comparer.differing_peers()
+        outliers = comparer.outliers()
         self.status = {
             "seq": own_digest.seq,
             "digest": own_digest.digest.hex(),

@@ -226,7 +226,8 @@ class CheckpointIssuer:
 
     def _last_valid_checkpoint(self, checkpoints: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
         """Return the last checkpoint that was signed for this data directory with a key that is still allowed."""
-        identity, keys = self._log.identity, self._keys.public_keys_of(self._name)
+        identity = self._log.identity
+        keys = self._keys.public_keys_of(self._name)
         for candidate in reversed(checkpoints):
             checkpoint = candidate.checkpoint
             owner = (checkpoint.cluster_id, checkpoint.node, checkpoint.incarnation)

@@ -63,7 +63,8 @@ class CheckpointWriter:
                     lambda: self._appended_checkpoints or self._checkpoints_by_server or self._stopping
                 )
                 stopping = self._stopping
-                appended_checkpoints, self._appended_checkpoints = self._appended_checkpoints, deque()
+                appended_checkpoints = self._appended_checkpoints
+                self._appended_checkpoints = deque()
                 checkpoints_by_server, self._checkpoints_by_server = self._checkpoints_by_server, {}
             try:
                 self._store(appended_checkpoints, checkpoints_by_server, durable=stopping)

@@ -203,7 +203,8 @@ class SnapshotManager:
     def _make_snapshot_writer(
         self, seq: int, batch_hash: bytes, unreleased: Sequence[Batch]
     ) -> Callable[[bytes], None]:
-        files, projections = self._files(), self._application.projections()
+        files = self._files()
+        projections = self._application.projections()
 
         def write(encoded_state: bytes) -> None:
             throttle_while_written(self._server_config.data / DATA_FILE)

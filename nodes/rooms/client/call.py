@@ -47,8 +47,10 @@ class PendingCall:
         retries_busy: bool = True,
         is_timeout_paused: Callable[[], bool] = lambda: False,
     ) -> None:
-        self.request, self.on_done = request, on_done
-        self.waits_for_servers, self.retries_busy = waits_for_servers, retries_busy
+        self.request = request
+        self.on_done = on_done
+        self.waits_for_servers = waits_for_servers
+        self.retries_busy = retries_busy
         self.encoded = wire.encode(request, Encoding.MSGPACK)
         self.started_us = read_clock().boot_us
         self.deadline_us = self.started_us + within_us

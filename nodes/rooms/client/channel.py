@@ -22,7 +22,8 @@ class Channel:
     """
 
     def __init__(self, links: Iterable[ServerLink], on_role: Callable[[str, bool, int], None]) -> None:
-        self._links, self._on_role = {link.server: link for link in links}, on_role
+        self._links = {link.server: link for link in links}
+        self._on_role = on_role
         for link in self._links.values():
             link.on_reply, link.on_lost = self._on_reply, self._on_link_lost
         self.calls: dict[str, PendingCall] = {}
@@ -40,10 +41,12 @@ class Channel:
         if not self.calls:
             return
         if primary is not None and self._links[primary].is_established:
-            links, calls = [self._links[primary]], list(self.calls.values())
+            links = [self._links[primary]]
+            calls = list(self.calls.values())
         else:
             # Only the oldest call is sent. Otherwise a server that is taking over could refuse it and accept the next.
-            links, calls = list(self._links.values()), [next(iter(self.calls.values()))]
+            links = list(self._links.values())
+            calls = [next(iter(self.calls.values()))]
         for link in links:
             link.connect(now_us)
             if link.is_established:
@@ -121,7 +124,8 @@ class Channel:
         """Return UNAVAILABLE with its most specific cause if a call was certainly not executed, otherwise None."""
         if call.is_in_doubt or self._is_awaited(call):
             return None
-        transaction_id, links = call.request.transaction_id, self._links.values()
+        transaction_id = call.request.transaction_id
+        links = self._links.values()
         labels = {link: f"{principals.server(link.server)} at {link.endpoint}" for link in links}
         # A backup's NOT_ACTIVE explains the least, so it comes last.
         refusals = sorted(

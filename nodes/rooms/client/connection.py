@@ -49,7 +49,8 @@ class PrimaryConnection:
         timing: TimingConfig,
         context: sockets.Context | None = None,
     ) -> None:
-        self._servers, self.security = servers, security
+        self._servers = servers
+        self.security = security
         self._hosts = [urlsplit(endpoint).netloc.rpartition(":")[0] for endpoint in servers.values()]
         self._retry_us = timing.retry_ms * 1_000
         self._silence_us = timing.hb_interval_ms * timing.hb_liveness * 1_000

@@ -80,7 +80,8 @@ class DirectClient(PrimaryConnection):
 
     def submit_all(self, submissions: Iterable[Submission]) -> None:
         """Send several requests together, in order. Each gets one result, as with `submit`."""
-        calls, started_us = [], read_clock().boot_us
+        calls = []
+        started_us = read_clock().boot_us
         for submission in submissions:
             faculty_id, request, _ = submission
             if request.transaction_id is None:
@@ -125,7 +126,8 @@ class DirectClient(PrimaryConnection):
         if isinstance(answer, Proposal):
             self.start_calls([self._booking_call(submission, build_acceptance(message), started_us)])
             return
-        now, booking = read_clock(), (submission.faculty_id, message.transaction_id)
+        now = read_clock()
+        booking = (submission.faculty_id, message.transaction_id)
         result = answer if isinstance(answer, Res) else None
         if result is None or result.status == UNAVAILABLE:
             # UNAVAILABLE promises that nothing was executed, but an earlier request with this id may have been.

@@ -41,7 +41,8 @@ def position_in(answer: ServerAnswer | None, copy_shortage: str | None = None) -
 
 def ask_position(config: ClusterConfig, deadline_s: float) -> Receipt:
     """Ask with any suitable key on this machine, and wait until a time of the monotonic clock. Raises NoPosition."""
-    sender, within_us = Sender(config), int((deadline_s - time.monotonic()) * 1_000_000)
+    sender = Sender(config)
+    within_us = int((deadline_s - time.monotonic()) * 1_000_000)
     for principal in _principals_that_may_ask(config):
         with suppress(KeysError):
             connection = sender.connection(principal)

@@ -57,7 +57,9 @@ def _send_through_faculties(
     on_result: Callable[[int, Res], bool],
     stops_on_signals: bool,
 ) -> None:
-    config, outcomes, faculties_with_hours = sender.config, list[bool](), set[int]()
+    config = sender.config
+    outcomes = list[bool]()
+    faculties_with_hours = set[int]()
 
     def record_result(faculty_id: int, result: Res) -> bool:
         if (result.fit or ANY).hours:

@@ -82,7 +82,8 @@ class Sender:
     def __init__(
         self, config: ClusterConfig, caller: SenderIdentity | None = None, direct: DirectClient | None = None
     ) -> None:
-        self.config, self.direct = config, direct
+        self.config = config
+        self.direct = direct
         self._allow_list: AllowListWatcher | None = None
         self.caller = caller or SenderIdentity(person=invoking_user_name())
         # A forked child needs its own pool, because it lacks the clients' threads.
@@ -237,7 +238,8 @@ class Sender:
         return self.send(build_acceptance(booking), key) if isinstance(result, Proposal) else result
 
     def _request_from_faculty(self, faculty_id: int, request: ProgramRequest) -> Res:
-        faculty, endpoint = principals.faculty(faculty_id), self.config.faculty(faculty_id).endpoint
+        faculty = principals.faculty(faculty_id)
+        endpoint = self.config.faculty(faculty_id).endpoint
         security = self.security_for_faculty(faculty_id)
         limit = AdaptiveTimeout(max_us=self.config.timing.answer_ms * 1_000 + ANSWER_SLACK_US)
         with defer_interrupts(), context() as sockets:

@@ -31,8 +31,11 @@ class ServerLink:
     def __init__(
         self, server: str, endpoint: str, loop: Loop, context: sockets.Context, security: sockets.SocketSecurity
     ) -> None:
-        self.server, self.endpoint, self._loop = server, endpoint, loop
-        self._context, self._security = context, security
+        self.server = server
+        self.endpoint = endpoint
+        self._loop = loop
+        self._context = context
+        self._security = security
         self.awaited: dict[str, list[ServerRequest]] = {}
         """The attempts whose replies may still arrive, by transaction id."""
         self._holds: dict[str, int] = {}

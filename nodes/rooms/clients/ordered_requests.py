@@ -88,8 +88,12 @@ class _OrderedPipeline:
         on_result: Callable[[int, Res], bool],
     ) -> None:
         self.loop = Loop()
-        self._requests, self._answer_timeout_us, self._context = requests, answer_us, context
-        self._security_of, self._queue, self._on_result = security_of, queue, on_result
+        self._requests = requests
+        self._answer_timeout_us = answer_us
+        self._context = context
+        self._security_of = security_of
+        self._queue = queue
+        self._on_result = on_result
         self._in_flight: dict[str, _SentRequest] = {}
         self._retry_indexes: list[int] = []
         self._attempt_counts: Counter[int] = Counter()
@@ -145,7 +149,8 @@ class _OrderedPipeline:
             connection.send(requests)
 
     def _connect(self, faculty: FacultyConfig) -> FacultyConnection:
-        peer, security = principals.faculty(faculty.id), self._security_of(faculty.id)
+        peer = principals.faculty(faculty.id)
+        security = self._security_of(faculty.id)
         connection = FacultyConnection(
             sockets.connect_pipelined_dealer(self._context, faculty.endpoint, peer, security)
         )

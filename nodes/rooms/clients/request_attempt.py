@@ -49,7 +49,8 @@ def send_once(
     the key. Each attempt uses a new socket, because a REQ socket cannot resend an unanswered request.
     """
     socket, events = sockets.connect_monitored_req(context, endpoint, faculty, security)
-    monitor, answer = AuthMonitor(events), None
+    monitor = AuthMonitor(events)
+    answer = None
     rejection_deadline_us = read_clock().boot_us + REFUSED_US
     last_try_end_us = None
     poller = zmq.Poller()

@@ -35,7 +35,9 @@ class SendQueue:
         at_once_max: Callable[[RequestToSend], int],
         keeps_order: Callable[[FacultyConfig], bool],
     ) -> None:
-        self._requests, self._in_flight_limit, self._keeps_order = requests, at_once_max, keeps_order
+        self._requests = requests
+        self._in_flight_limit = at_once_max
+        self._keeps_order = keeps_order
         self._time_slot_masks = [_slots_of(request_to_send.request) for request_to_send in requests]
         self._waiting_indexes = deque(range(len(requests)))
         self._in_flight: dict[int, int] = {}
@@ -49,7 +51,8 @@ class SendQueue:
         """
         positions_to_send: list[int] = []
         blocked_positions: list[int] = []
-        blocked_slots, limit = 0, min(self._in_flight.values(), default=len(self._requests))
+        blocked_slots = 0
+        limit = min(self._in_flight.values(), default=len(self._requests))
         busy_slots = defaultdict[int, int](int)
         busy_ids = {self._requests[position].request.transaction_id for position in self._in_flight}
         for position in self._in_flight:

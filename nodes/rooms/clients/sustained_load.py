@@ -315,7 +315,8 @@ class _DirectLoadClient:
         self._transactions: dict[str, _LoadTransaction] = {}
         self._dealers: dict[str, Socket] = {}
         self._heartbeat_sockets: list[Socket] = []
-        self._active_server, self._epoch = config.preferred, 0
+        self._active_server = config.preferred
+        self._epoch = 0
         security = security_of(config, principals.faculty(faculty_id))
         for server in config.servers:
             peer = principals.server(server.name)
@@ -396,7 +397,8 @@ class _DirectLoadClient:
         if isinstance(message, Proposal):
             if transaction.answer is None:
                 accept = transaction.reserve.accept if self._one_round_trip else self._load.rng.random() < ACCEPT_SHARE
-                transaction.answer, transaction.sent_us = Answer(message.transaction_id, self._faculty_id, accept), 0
+                transaction.answer = Answer(message.transaction_id, self._faculty_id, accept)
+                transaction.sent_us = 0
         elif message.code in NOT_RETRIED:
             raise LoadRefused(message)
         elif message.status == UNAVAILABLE:

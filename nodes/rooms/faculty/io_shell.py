@@ -317,7 +317,8 @@ class FacultyShell:
             if len(message.parts) != 2 or len(message.parts[0]):
                 self.metrics.ignored["bad_frames"] += 1
                 continue
-            session, payload = message.session, message.frame_at(1)
+            session = message.session
+            payload = message.frame_at(1)
             principal = None if session.peer is None else session.peer.principal
             authorized_program_id = None if principal is None else program_id_of(principal)
             allows_arrays = session.socket_type != "REQ"  # a REQ socket would receive only the first replies

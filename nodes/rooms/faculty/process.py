@@ -56,7 +56,8 @@ class _HostedFaculty:
     def __init__(self, faculty: FacultyConfig, resources: _FacultyResources) -> None:
         name = f"faculty:{faculty.id}"
         set_log_node(name)
-        config, context = resources.config, resources.context
+        config = resources.config
+        context = resources.context
         security = security_of(config, principals.faculty(faculty.id), resources.allow_list_watcher)
         create_directory(faculty.data, 0o700)
         self._lock = DirectoryLock(faculty.data)  # two processes could assign one id to two programs
@@ -99,7 +100,8 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
     a one-line message.
     """
     faculties = [config.faculty(faculty_id) for faculty_id in faculty_ids]
-    loop, context = Loop(), sockets.context(len(faculties))
+    loop = Loop()
+    context = sockets.context(len(faculties))
     loop.stop_on_signals()  # before binding: a supervisor may signal as soon as a port is open
     resources = _FacultyResources(
         config,

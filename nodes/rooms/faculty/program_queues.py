@@ -183,7 +183,8 @@ class ProgramQueues(Generic[S]):
             queued.requests, queued.remaining, encoding, _ = wire.decode_program_array(bytes(queued.payload))
         else:
             request, encoding = wire.decode_program_request(bytes(queued.payload))
-            queued.requests, queued.remaining = iter((request,)), 1
+            queued.requests = iter((request,))
+            queued.remaining = 1
         queued.payload = b""
         queued.route = ReplyRoute(queued.session, encoding, queued.identity, queued.is_array)
         if not queued.remaining:

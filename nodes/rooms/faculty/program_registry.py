@@ -121,7 +121,8 @@ class ProgramRegistry:
         """Parse a registry file. Raise ValueError, TypeError or KeyError if it is invalid."""
         fields, end = json.JSONDecoder().raw_decode(text, len(text) - len(text.lstrip()))
         ids, next_id = fields["programs"], fields["next_id"]
-        version, appended_text = fields.get("format", 1), text[end:].lstrip()
+        version = fields.get("format", 1)
+        appended_text = text[end:].lstrip()
         if version not in (1, FORMAT):
             raise ValueError(f"unknown format {version!r}")
         if version == 1 and appended_text:

@@ -124,7 +124,8 @@ class Broker:
         loop.register(self._router, self._on_ready)
         self.ignored: Counter[str] = Counter(dict.fromkeys(BROKER_WHYS, 0))
         self._jobs: dict[int, WorkerJob] = {}
-        self._small_jobs, self._large_jobs = JobQueue(), JobQueue()
+        self._small_jobs = JobQueue()
+        self._large_jobs = JobQueue()
         self._last_job_id = 0
         self._idle_workers: OrderedDict[bytes, int] = OrderedDict()
         self._busy_workers: dict[bytes, BusyWorker] = {}
@@ -249,7 +250,8 @@ class Broker:
     def _on_worker_exit(self, slot: WorkerSlot, now: ClockReading) -> None:
         """Requeue the jobs of a dead worker and schedule its restart."""
         assert slot.popen is not None
-        pid, status = slot.popen.pid, slot.popen.wait()
+        pid = slot.popen.pid
+        status = slot.popen.wait()
         self._loop.unregister(slot.exit_pipe)
         os.close(slot.exit_pipe)
         slot.popen, slot.exit_pipe = None, -1

@@ -52,10 +52,12 @@ def _run_job(request: bytes) -> bytes:
 
 def main() -> None:
     """Run `python -m nodes.rooms.server.codec_worker ENDPOINT PARENT_PID` until SIGTERM or until the parent exits."""
-    endpoint, parent = sys.argv[1], int(sys.argv[2])
+    endpoint = sys.argv[1]
+    parent = int(sys.argv[2])
     die_with_parent(parent)
     logs.configure_on_first_log(node=f"worker:{os.getpid()}", process="worker")
-    loop, context = Loop(), sockets.context()
+    loop = Loop()
+    context = sockets.context()
     loop.stop_on_signals()
     worker = Worker(endpoint, loop, context)
     run_process(loop, worker, worker.close, loop.close, context.term)

@@ -333,7 +333,8 @@ def _read_occupancy(term: Term) -> tuple[OccupancyCounts, OccupancyCounts]:
     """Read the occupancy of classrooms and labs, retrying if the event loop changed it between two readings."""
     room_counts = term.classrooms(), term.labs()
     for _ in range(READINGS_MAX):
-        previous_reading, room_counts = room_counts, (term.classrooms(), term.labs())
+        previous_reading = room_counts
+        room_counts = (term.classrooms(), term.labs())
         if room_counts == previous_reading:
             break
     return room_counts

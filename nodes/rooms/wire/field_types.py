@@ -238,7 +238,9 @@ def _read_reserved_rooms(value: Any) -> Mapping[str, set[OwningFaculty]]:
 
 
 def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
-    rooms, texts, joined_rooms = [], fields.get("aulas"), fields.get("unidas", {})
+    rooms = []
+    texts = fields.get("aulas")
+    joined_rooms = fields.get("unidas", {})
     if type(texts) is not list or not 0 < len(texts) <= ROOMS_MAX or not _are_texts(texts):
         rule = f"must be a list of 1 to {ROOMS_MAX} texts of at most {TEXT_CHARS_MAX} characters"
         raise FieldError("aulas", rule if "aulas" in fields else "is missing")
@@ -255,7 +257,8 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
             raise FieldError("aulas", f"room {number} needs id, kind, building and seats, separated by tabs")
         kind, building, seats, *labels = columns
         seat_count = int(seats) if seats.isascii() and seats.isdigit() else -1
-        parts, kept_for = tuple(joined_rooms.get(room_id, ())), tuple(sorted(faculties_by_room.get(room_id, ())))
+        parts = tuple(joined_rooms.get(room_id, ()))
+        kept_for = tuple(sorted(faculties_by_room.get(room_id, ())))
         room = Room(room_id, kind, building, seat_count, labels=tuple(labels), parts=parts, kept_for=kept_for)
         if error := room_error(room, seats):
             raise FieldError("aulas", f"room {number}: {error}")

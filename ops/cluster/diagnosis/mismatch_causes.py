@@ -37,7 +37,8 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
     revoked = {label for label, process in cluster.processes.items() if process["key"] in refused_keys}
     unknown_by_machine: dict[str | None, dict[str, str]] = {}
     for label, process in cluster.processes.items():
-        key, kind = process["key"], label.partition("-")[0]
+        key = process["key"]
+        kind = label.partition("-")[0]
         for machine, report in reports:
             # The witness accepts no faculty or web interface, so its machine need not allow their keys.
             is_needed = kind in (("server", "witness") if report is cluster.observer else report["key_digests"])
@@ -54,7 +55,8 @@ def find_rejected_keys(cluster: Observations) -> Iterator[DetectedCause]:
     option = cluster.observer["cluster_option"]
     for machine, labels in cluster.group_by_machine(replaced | revoked).items():
         if cluster.observer["joined"] and replaced.intersection(labels) and not cluster.must_keep_running(labels):
-            problem, step = Text("replaced_machine", machine=machine), Text("switch_off", machine=machine)
+            problem = Text("replaced_machine", machine=machine)
+            step = Text("switch_off", machine=machine)
         else:
             problem = Text("revoked_key", process=labels[0])
             step = Text("rotate_key", principal=labels[0].replace("-", ":", 1), option=option)

@@ -45,7 +45,8 @@ def observe_locally(config: ClusterConfig, directory: Path | None, cluster_optio
         data_directories += [faculty.data for faculty in machine.faculties]
         for data in data_directories:
             if own_machine is None and data.exists():
-                own_machine, own_disk = machine.name, disk_status(data)
+                own_machine = machine.name
+                own_disk = disk_status(data)
     machines[0]["processes"] += [part.name for part in config.parts]
 
     allow_list = AllowList(config.keys)

@@ -55,7 +55,8 @@ def find_certificate_problems(cluster: Observations) -> Iterator[DetectedCause]:
     for label, process in cluster.processes.items():
         if not (certificate := process.get("certificate")):
             continue
-        machine, day = cluster.machine_of[label], certificate["expires"].partition("T")[0]
+        machine = cluster.machine_of[label]
+        day = certificate["expires"].partition("T")[0]
         step = [Text("replace_certificate", path=certificate["path"], key_path=certificate["key_path"])]
         if certificate["error"]:
             problem = Text("certificate_unusable", process=label, reason=certificate["error"].partition(";")[0])
@@ -99,14 +100,16 @@ def find_missing_processes(cluster: Observations) -> Iterator[DetectedCause]:
         hung = [label for label in labels if label in cluster.connected_processes or cluster.processes[label]["pid"]]
         is_local = machine == cluster.observer["machine"] or len(cluster.hosts) == 1
         if not is_local and any(cluster.is_replicating(label) for label in labels):
-            problem, step = Text("status_blocked", machine=machine, urls=urls), Text("open_all_ports")
+            problem = Text("status_blocked", machine=machine, urls=urls)
+            step = Text("open_all_ports")
         elif hung:
             problem = Text("not_responding", processes=abbreviate_list(hung))
             step = Text("resume") if is_local else Text("open_ports_or_resume", urls=urls)
         elif is_local or (cluster.answering_processes | cluster.connected_processes).intersection(
             cluster.processes_on(machine)
         ):
-            problem, step = Text("process_down", processes=processes), _step_to_start(cluster, labels)
+            problem = Text("process_down", processes=processes)
+            step = _step_to_start(cluster, labels)
         else:
             down_machines.append(machine)
             continue

@@ -52,7 +52,8 @@ def find_empty_witness(cluster: Observations) -> Iterator[DetectedCause]:
 
 def _rejects_witness(server: Mapping[str, Any], bootstrap: Mapping[str, Any]) -> bool:
     """Return whether a server has answered a later replacement of the witness, or another copy of this one."""
-    generation, known_generation = bootstrap.get("generation"), server["witness_generation"]
+    generation = bootstrap.get("generation")
+    known_generation = server["witness_generation"]
     if generation is None or known_generation is None:
         return False
     is_other_witness = server["awaited_witness"] != bootstrap["witness_id"]

@@ -68,7 +68,8 @@ class Diagnosis(NamedTuple):
 def diagnose(status: Mapping[str, Any], language: str = "en") -> Diagnosis:
     """Return the diagnosis of a cluster status (see `Observations`), such as the output of `status -o json`."""
     status, unused_faculties = _without_unused_faculties(status)
-    cluster, translate = Observations(status), _load_texts(language)
+    cluster = Observations(status)
+    translate = _load_texts(language)
     causes, symptoms = _separate_causes_from_symptoms(cluster)
     has_fault = any(not cause.is_warning for cause in causes)
     if not has_fault and (reason := why_not_ready(status)):

@@ -37,7 +37,9 @@ class GrantLog:
         machine: str = "",
         user: Attribution | None = None,
     ) -> None:
-        self._config, self._machine_name, self.user = config, machine, user
+        self._config = config
+        self._machine_name = machine
+        self.user = user
         self._directory = directory or Directory()
         self.copy_shortage: str | None = None
         """The primary's reason if the last change failed for lack of copies."""
@@ -130,7 +132,8 @@ class GrantLog:
         return self.send_change(events.SubjectBound(account, subject_hash))
 
     def send_change(self, change: events.DirectoryChange, by: Attribution | None = None) -> bool:
-        config, key = self._config, principals.web(self._machine_name)
+        config = self._config
+        key = principals.web(self._machine_name)
         if config.security == CURVE and not has_secret(config.keys, key):
             key = OPERATOR
         try:

@@ -53,7 +53,8 @@ class GrantStore:
     """
 
     def __init__(self, config: ClusterConfig, directory: Path, log: GrantLog) -> None:
-        self.log, self.files = log, GrantFiles(directory)
+        self.log = log
+        self.files = GrantFiles(directory)
         self._keys_directory = config.keys if config.security == CURVE else None
         self._pending_secrets_by_link_id: dict[str, str] = {}
         """Session secrets by link id, for a retry after the primary's reply was lost."""

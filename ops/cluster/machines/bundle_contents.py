@@ -91,7 +91,8 @@ def write_bundles(
     If the preferred server has a log there, it goes into that server's bundle, with the web interface's files.
     Return the bundles, and the notes of `copy_settings`.
     """
-    machines, notes = list_machines(config), []
+    machines = list_machines(config)
+    notes = []
     with TemporaryDirectory() as temporary:
         shared_keys = Path(temporary, "keys")
         copy_public_keys(config.keys, shared_keys)

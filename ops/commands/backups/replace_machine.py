@@ -87,9 +87,11 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
     exposed_session_key = read_session_key(directory) if compromised and machine.servers else None
     new_session_key = generate_session_key()
 
-    bundle_path, keys_path = Path(f"{name}{bundle.SUFFIX}"), Path(f"{name}.keys")
+    bundle_path = Path(f"{name}{bundle.SUFFIX}")
+    keys_path = Path(f"{name}.keys")
     with TemporaryDirectory() as contents_name, TemporaryDirectory() as announcement_name:
-        contents, announcement = Path(contents_name), Path(announcement_name)
+        contents = Path(contents_name)
+        announcement = Path(announcement_name)
         keys = contents / bundle.KEYS
         copy_public_keys(config.keys, keys)
         new_keys = create_machine_keys(keys, machine_principals(machine, config), AllowList(keys))

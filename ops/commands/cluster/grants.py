@@ -21,7 +21,8 @@ def open_grant_log(config: ClusterConfig, *, asks_primary: bool = True) -> Grant
 
     An outdated log causes only a warning, because revocations and new tokens must work without a primary.
     """
-    log, directory = LocalLog(lambda: config), Directory()
+    log = LocalLog(lambda: config)
+    directory = Directory()
     if any(has_log(server.data) for server in config.servers):
         directory = (log.longest(warn_if_outdated)[0] if asks_primary else log.stored()).directory
     return GrantLog(config, directory, local_web_interface(config).name, invoking_user_name())

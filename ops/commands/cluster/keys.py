@@ -224,7 +224,8 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
       aulario keys rotate server:b --keep-old
     """
     config = load_configuration(directory, config_file)
-    keys_dir, cluster_option = config.keys, format_cluster_flag(directory, config_file)
+    keys_dir = config.keys
+    cluster_option = format_cluster_flag(directory, config_file)
     machine = machine_of_directory(directory, config)
     rotated = rotate_keys(keys_dir, principal, keep_old=keep_old)
     with report_outcome_if_stdout_fails(
@@ -323,7 +324,8 @@ def _key_rows(config: ClusterConfig) -> Iterator[dict[str, Any]]:
             "secret": True,
             "problem": stored_secret.problem or _missing_secret_warning(stored_secret.public, allow_list),
         }
-    machines, advice = machines_by_fingerprint(keys_dir), _revocation_advice(config)
+    machines = machines_by_fingerprint(keys_dir)
+    advice = _revocation_advice(config)
     for row in sorted(rows.values(), key=lambda row: (natural_sort_key(row["principal"]), row["created"])):
         fingerprint = row["fingerprint"]
         yield row | {"problem": row["problem"] or advice.get(fingerprint), "machine": machines.get(fingerprint)}

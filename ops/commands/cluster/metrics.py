@@ -44,7 +44,8 @@ def metrics(directory: Path, listen: IpAddress | None, chat: bool, parent: int |
         die_with_parent(parent)
     from ops.web.metrics_gateway import MetricsGateway, serve
 
-    config, gateway = config_in_force(directory), MetricsGateway(directory, chat=chat)
+    config = config_in_force(directory)
+    gateway = MetricsGateway(directory, chat=chat)
     with open_listeners("the metrics gateway", listen, prometheus_port(config)) as listeners:
         if is_exposed(listen):
             click.echo(exposed_metrics_warning(config, listen), err=True)

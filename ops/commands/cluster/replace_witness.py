@@ -111,7 +111,8 @@ def _save_program_ids(data: Path, new_config: ClusterConfig, machine: ClusterMac
     """Give the new faculties the program ids in a log, unless another server's log had more."""
     program_ids = read_program_ids(data)
     for lost_faculty in machine.faculties:
-        faculty_data, ids = new_config.faculty(lost_faculty.id).data, program_ids.get(lost_faculty.id, {})
+        faculty_data = new_config.faculty(lost_faculty.id).data
+        ids = program_ids.get(lost_faculty.id, {})
         if not faculty_data.exists() or len(ids) > len(program_registry.load(faculty_data)):
             create_program_registry(faculty_data, ids)
 

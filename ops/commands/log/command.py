@@ -271,7 +271,8 @@ def _read_event_range(
     The log is read from the start, because room names come from earlier events. Raise OperationError if `last_seq` is
     beyond the commit point.
     """
-    data_dir, exporter = source.data_dir, _build_exporter(source, convert)
+    data_dir = source.data_dir
+    exporter = _build_exporter(source, convert)
     with open_log_readonly(data_dir) as log:
         commit_seq = last_seq_to_read(log, source.replicated_seq)
         if last_seq is not None and last_seq > commit_seq:

@@ -40,7 +40,8 @@ def event_row(event: Mapping[str, Any]) -> dict[str, Any]:
     A catalog is reduced to its number of rooms; `log show` prints the details. Bodies of other applications' events
     are printed unchanged.
     """
-    body, calendar = event["body"], event.get("calendar")
+    body = event["body"]
+    calendar = event.get("calendar")
     return {
         "seq": event["seq"],
         "time": local_datetime(event["ts"]).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3],
@@ -55,7 +56,8 @@ def event_row(event: Mapping[str, Any]) -> dict[str, Any]:
 
 def brief_event_row(event: Mapping[str, Any], short_ids: Mapping[str, str]) -> dict[str, Any]:
     """Return the row of an event of `StepExporter` for a terminal, which says what it changed for a booking."""
-    cells, body = event_row(event) | {"time": format_timestamp(event["ts"])}, event["body"]
+    cells = event_row(event) | {"time": format_timestamp(event["ts"])}
+    body = event["body"]
     if not isinstance(body, dict):
         return cells
     if "step" not in event:
@@ -88,7 +90,8 @@ def _describe_meeting_times(body: Mapping[str, Any]) -> list[str]:
     if dates := body.get("dates"):
         return [dates[0] if len(dates) == 1 else f"{len(dates)} dates from {dates[0].split()[0]}"]
     parts = [format_hours_compactly(parse_meeting_times(body["hours"]))] if body.get("hours") else []
-    first, last = body.get("first") or body.get("since"), body.get("last")
+    first = body.get("first") or body.get("since")
+    last = body.get("last")
     if days := " ".join(f"{word} {day}" for word, day in (("from", first), ("until", last)) if day):
         parts.append(days)
     if body.get("weeks") and not (first and last):

@@ -59,7 +59,8 @@ def print_events_as_they_arrive(data_dir: Path, chunks: Iterable[Sequence[Event]
     for events in chunks:
         needed_columns = _follow_mode_column_widths(columns or FOLLOW_WIDTHS, events, width)
         if needed_columns != columns:
-            columns, widths = needed_columns, list(needed_columns.values())
+            columns = needed_columns
+            widths = list(needed_columns.values())
             print_header(align_row_lines([[name] for name in columns], widths), width)
         # Searching the whole log for every batch would be too slow. A prefix that is ambiguous is refused when used.
         ids = abbreviate_ids(_transaction_ids(events), ())

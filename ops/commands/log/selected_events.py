@@ -53,7 +53,8 @@ def find_matches(source: LogSource, criteria: EventCriteria, limit: int | None, 
         return
     with closing(ReplicaTailer(source.replicas or [source.data_dir], history.head)) as tailer:
         while True:
-            after, batches = history.seq, list(tailer.poll())
+            after = history.seq
+            batches = list(tailer.poll())
             for batch in batches:
                 history.apply(batch)
             if batches:
@@ -63,7 +64,8 @@ def find_matches(source: LogSource, criteria: EventCriteria, limit: int | None, 
 
 def export_matches(matches: Iterable[_Matches]) -> Iterator[Sequence[Row] | None]:
     """Yield the events in chunks, and None after each poll."""
-    exporter, encode = EventExporter(), get_event_json_encoder()
+    exporter = EventExporter()
+    encode = get_event_json_encoder()
     for _, seqs, batches in matches:
         wanted = set(seqs)
         for batch in batches:
@@ -84,7 +86,8 @@ def describe_matches(matches: Iterable[_Matches]) -> Iterator[Sequence[ReadableR
 
 
 def _readable_rows(selection: EventSelection, seqs: Iterable[int]) -> Iterator[ReadableRow]:
-    reader, translate = EventLogReader(selection.history), get_translations("en")
+    reader = EventLogReader(selection.history)
+    translate = get_translations("en")
     for event in filter(None, map(reader.event, seqs)):
         row = build_event_row(event, selection.history, selection.subject, translate)
         # A correction may change thousands of bookings, which would not fit in one cell.

@@ -183,10 +183,8 @@ def _print_verification(verification: VerificationResult) -> None:
     )
     if verification.checkpoint_count:
         later_events = format_count(report.head.seq - verification.signed_seq, "event")
-        checkpoints, locations = (
-            format_count(verification.checkpoint_count, "checkpoint"),
-            ", ".join(verification.locations),
-        )
+        checkpoints = format_count(verification.checkpoint_count, "checkpoint")
+        locations = ", ".join(verification.locations)
         echo(f"signed up to seq {verification.signed_seq}, {later_events} after it; {checkpoints}: {locations}")
     for finding in verification.contradictions:
         echo(f"finding: {finding}")

@@ -105,7 +105,8 @@ class CorrectionDraft(NamedTuple):
     def from_plan(
         history: RequestHistory, plan: CommandPlan[CorrectPlacements | Release], retry_command: str
     ) -> CorrectionDraft:
-        command, problem = plan.command, "" if plan.problem is None else describe_invalid_input(plan.problem)
+        command = plan.command
+        problem = "" if plan.problem is None else describe_invalid_input(plan.problem)
         calendar = None if isinstance(command, Release) else find_term_calendar(history, command.term, {})
         print_notes(plan.notes)
         return CorrectionDraft(command, retry_command, calendar, problem)
@@ -128,7 +129,8 @@ def submit_correction(draft: CorrectionDraft, sender: SubmissionOptions) -> None
     def reply_details(receipt: Receipt | None) -> ReplyDetails:
         if draft.problem and receipt is None:
             raise OperationError(printable_text(draft.problem), REFUSED)
-        history, seq = local_log(sender.cluster).after(receipt), 0 if receipt is None else receipt.seq
+        history = local_log(sender.cluster).after(receipt)
+        seq = 0 if receipt is None else receipt.seq
         if history is None:
             return _build_reply_details(draft, None, (), sender.output)
         effects = applied_effects(history, draft.command, seq, today())
@@ -175,7 +177,8 @@ def build_effect_details(effects: Sequence[BookingEffect] | None, output: str) -
 
 
 def _preview_and_exit(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
-    command, result = draft.command, dry_run_on_local_log(sender.cluster, draft.command)
+    command = draft.command
+    result = dry_run_on_local_log(sender.cluster, draft.command)
     if (refusal := result.refusal) is not None:
         lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain_refusal(refusal, draft, sender)
         raise OperationError("\n".join(map(printable_text, lines)), REFUSED)

@@ -96,7 +96,8 @@ def send_and_print_reply(
     `details_of` is called with the receipt if the request succeeds, and `explain` with the reply if it does not.
     """
     interrupt_on_signals()
-    sender, start_s = Sender(config), time.monotonic()
+    sender = Sender(config)
+    start_s = time.monotonic()
     try:
         answer = sender.send(request, principal)
         elapsed_us, exit_code = sender.elapsed_us, _exit_code(answer)

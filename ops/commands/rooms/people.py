@@ -186,7 +186,8 @@ def erase(
 
     if bool(account) == bool(file) or (file and names):
         raise OperationError("give either ACCOUNT, with any --name, or --file", USAGE)
-    config, actor = cluster.load_configuration(), Actor.with_key(key)
+    config = cluster.load_configuration()
+    actor = Actor.with_key(key)
     role = actor.operator_role()
     leavers = read_people(file) if file else {account or "": list(names)}
     orders = plan_erasures(longest_history(cluster).directory, leavers)

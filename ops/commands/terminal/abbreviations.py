@@ -54,7 +54,8 @@ def expand_abbreviated_id(typed_id: str, known_ids: Iterable[str]) -> str:
     """
     if not may_be_abbreviated(typed_id):
         return typed_id
-    prefix, candidates = typed_id.lower(), set()
+    prefix = typed_id.lower()
+    candidates = set()
     for known_id in known_ids:
         if known_id == typed_id:
             return typed_id

@@ -91,7 +91,9 @@ def list_tokens(directory: Path, output: str) -> None:
     from ops.commands.log.queries import longest_history
     from projections.rooms.queries.people import creators_of_grants
 
-    grants, creators, rows = _open_user_sessions(directory).grants, {}, []
+    grants = _open_user_sessions(directory).grants
+    creators = {}
+    rows = []
     if grants.log.is_active:  # the account that ran `token new` is only in the event, not in the grant
         creators = creators_of_grants(longest_history(ClusterOptions(directory)))
     for entry in grants.list_valid_grants(TOKEN):

@@ -178,7 +178,8 @@ def restart_all(cycles: int, seed: int | None, output: str, one_round_trip: bool
     summary, kept_directory = rolling_restart(cycles, seed, one_round_trip=one_round_trip)
     outcome, exit_code = "all guarantees held", OK
     if kept_directory is not None:
-        outcome, exit_code = f"{'; '.join(summary['failures'])}; the cluster is kept in {kept_directory}", INTEGRITY
+        outcome = f"{'; '.join(summary['failures'])}; the cluster is kept in {kept_directory}"
+        exit_code = INTEGRITY
     with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(summary)
@@ -233,7 +234,8 @@ def _run_drill(
     }
     outcome, exit_code = "all guarantees held", OK
     if run.violations:
-        outcome, exit_code = f"{'; '.join(run.violations)}; the cluster is kept in {scratch.path}", INTEGRITY
+        outcome = f"{'; '.join(run.violations)}; the cluster is kept in {scratch.path}"
+        exit_code = INTEGRITY
     with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(summary)

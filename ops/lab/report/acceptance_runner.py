@@ -103,7 +103,8 @@ def check_all_labs_allocatable(stage: LoadDriver) -> AcceptanceResult:
 
 def check_lab_exhaustion(stage: LoadDriver) -> AcceptanceResult:
     """Check lab exhaustion: mobile labs are used, then a request is denied with an alert, and a later one succeeds."""
-    term, faculty = _unique_term_name("CP4"), stage.config.faculties[0]
+    term = _unique_term_name("CP4")
+    faculty = stage.config.faculties[0]
     results = [
         _send_in_sequence(stage, faculty, term, rooms)[0] for rooms in ((0, 50), (0, 20), (300, 30), (30, 11), (40, 0))
     ]
@@ -128,7 +129,8 @@ def check_lab_exhaustion(stage: LoadDriver) -> AcceptanceResult:
 
 def check_primary_failover(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if the primary freezes before reading it and is then killed."""
-    faculty, primary = stage.config.faculties[1], stage.await_failover_ready()
+    faculty = stage.config.faculties[1]
+    primary = stage.await_failover_ready()
     stage.kill(primary, signal.SIGSTOP)
     on_step("frozen", server=primary["name"])
 
@@ -188,10 +190,8 @@ def check_stress_test(
     kept_answering = True
     for step in steps:
         results = [item for item in replies if (item.term or "").rpartition("-")[0] == step.term_prefix]
-        definite, sent_count = (
-            sum(item.status in DEFINITE for item in results),
-            stress_step_request_count(step.in_flight),
-        )
+        definite = sum(item.status in DEFINITE for item in results)
+        sent_count = stress_step_request_count(step.in_flight)
         kept_answering &= definite > 0
         requests += sent_count
         answered += definite

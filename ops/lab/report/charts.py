@@ -42,9 +42,11 @@ class Axis:
     """Map values to pixel positions and choose the ticks. A logarithmic axis accepts only positive values."""
 
     def __init__(self, values: Sequence[float], low_px: float, high_px: float, *, log: bool, from_zero: bool) -> None:
-        low, high = min(values), max(values)
+        low = min(values)
+        high = max(values)
         self._is_logarithmic = log
-        self._low_px, self._high_px = low_px, high_px
+        self._low_px = low_px
+        self._high_px = high_px
         if log:
             self.ticks = _logarithmic_ticks(low, high)
             self._range_min, self._range_max = math.log10(self.ticks[0]), math.log10(self.ticks[-1])
@@ -63,7 +65,8 @@ def _linear_ticks(low: float, high: float) -> list[float]:
     span = (high - low) or 1.0
     step = 10 ** math.floor(math.log10(span / TICKS_ABOUT))
     step *= next(factor for factor in (1, 2, 5, 10) if span / (step * factor) <= TICKS_ABOUT + 1)
-    first, last = math.floor(low / step), math.ceil(high / step)
+    first = math.floor(low / step)
+    last = math.ceil(high / step)
     return [round(number * step, 10) for number in range(first, max(last, first + 1) + 1)]
 
 
@@ -175,7 +178,8 @@ def render_stacked_bars(names: Sequence[str], parts_of: Sequence[ChartSeries], y
         left, base = LEFT + slot * (i + 0.5) - width / 2, 0.0
         for number, item in enumerate(parts_of):
             value = item.points[i][1] or 0.0
-            top_px, base_px = y.to_pixels(base + value), y.to_pixels(base)
+            top_px = y.to_pixels(base + value)
+            base_px = y.to_pixels(base)
             elements.append(
                 f'<rect x="{left:.1f}" y="{top_px}" width="{width:.1f}" height="{base_px - top_px:.1f}" '
                 f'fill="{BAR_COLOURS[number]}"><title>{escape(name)}: {escape(item.name)} {value:g}</title>'

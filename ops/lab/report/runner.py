@@ -49,7 +49,8 @@ def run_measurement_plan(directory: Path, plan: RunOptions, say: Callable[[str],
 
     May raise `OperationError` or `OSError`.
     """
-    started_at, began_s = datetime.now(UTC), time.monotonic()
+    started_at = datetime.now(UTC)
+    began_s = time.monotonic()
     config = prepare_cluster(
         directory / CLUSTER,
         base_port=find_free_base_port(),

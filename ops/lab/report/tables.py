@@ -223,7 +223,8 @@ def _format_program_counts(figures: Plain, load: Plain, outcome: str, words: Wor
     ]
     if not counts:
         return NOTHING
-    least, maximum = min(counts), max(counts)
+    least = min(counts)
+    maximum = max(counts)
     count_text = (
         words["each"].format(count=least) if least == maximum else words["between"].format(least=least, most=maximum)
     )

@@ -22,7 +22,8 @@ def check_unknown_key_rejected(stage: LoadDriver) -> AcceptanceResult:
     """Check that every kind of listening socket rejects a client with an unknown key."""
     if stage.config.security == "none":
         return AcceptanceResult("CP11", None, "unencrypted")
-    faculty, server = stage.config.faculties[0], stage.config.server(stage.primary_status()["name"])
+    faculty = stage.config.faculties[0]
+    server = stage.config.server(stage.primary_status()["name"])
     http_addresses = (faculty.http, server.http, stage.config.witness.http)
     refusals_before = {http_address: fetch_rejection_counts(http_address) for http_address in http_addresses}
     attempts = probe_with_unknown_key(stage.config, server, faculty, stage.sockets)

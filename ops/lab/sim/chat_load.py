@@ -49,7 +49,8 @@ class ChatLoad(RetryingClients):
     def next_command(self, client: RetryingClient) -> RegistryCommand:
         """Return a random command that creates, deletes or changes chat users and groups, or starts a lock epoch."""
         unique_name = f"{client.name}.{client.number}"
-        group, user = f"group {self.random.randrange(COMMON)}", f"user-{self.random.randrange(COMMON)}"
+        group = f"group {self.random.randrange(COMMON)}"
+        user = f"user-{self.random.randrange(COMMON)}"
         candidates: Sequence[Request] = [
             CreateGroup(f"own {client.name}"),
             CreateUser(f"own-{unique_name}", (f"own {client.name}",)),

@@ -147,7 +147,8 @@ class DirectoryLoad(RoomsLoad):
         while True:
             # An interface that starts before the latest link was redeemed creates the same link, and races for it.
             number = len(self._sessions_by_link)
-            secret_hash, key = _hash_secret(f"link {number}"), (role, f"key {number}")
+            secret_hash = _hash_secret(f"link {number}")
+            key = (role, f"key {number}")
             link = Grant(grant_id_of(secret_hash), LINK, f"person {number}", secret_hash, (key,))
             yield build_change_command(events.GrantCreated(link))
             answer = yield build_change_command(events.LinkRedeemed(link.id, _hash_secret(f"{actor} {number}"), 0))
@@ -163,7 +164,8 @@ class DirectoryLoad(RoomsLoad):
             request = request._replace(term=self.terms[-1], default_term=True, by_name=True, attribution=person)
             yield request
             # The import releases the booking and is undone, while other clients may take the room.
-            booking, undo = (request.transaction_id, ADDED_FACULTY, role), person._replace(import_id="")
+            booking = (request.transaction_id, ADDED_FACULTY, role)
+            undo = person._replace(import_id="")
             yield Release(*booking, "not in the list", by_import=True, attribution=person)
             yield Reinstate(*booking, "undone", self._answered_seqs[name], undo._replace(undone_import_id=import_id))
             # The same course through a faculty's process, which has an id of its own for it.
@@ -237,7 +239,8 @@ class DirectoryLoad(RoomsLoad):
         yield _reserve_room(
             transaction_id="class", program="course 0", term=RULED_TERM, fit=requirements, accept=True, by_name=True
         )
-        amendment, number = Amendment(ADDED_FACULTY, "class"), next(self._request_ids)
+        amendment = Amendment(ADDED_FACULTY, "class")
+        number = next(self._request_ids)
         change = CorrectPlacements(f"assign-{number}", RULED_TERM, faculty_actor(ADDED_FACULTY), "illness")
         yield change._replace(amendments=(amendment._replace(accounts=accounts),))
         first = MONDAY + timedelta(weeks=number % 8)
@@ -273,7 +276,8 @@ class DirectoryLoad(RoomsLoad):
         yield ChangeDirectory(f"web-{next(self._request_ids)}", events.TimeZoneChosen("America/Bogota"), REGISTRAR)
         yield OpenTerm("open", DATED_TERM, (SMALL_ROOM,), REGISTRAR)
         yield SetTermDates("dates", DATED_TERM, REGISTRAR, str(MONDAY), str(MONDAY + timedelta(weeks=8)))
-        transaction_id, person = f"web-{next(self._request_ids)}", Attribution("registrar", COMMAND)
+        transaction_id = f"web-{next(self._request_ids)}"
+        person = Attribution("registrar", COMMAND)
         requirements = Requirements(SMALL_ROOM.seats + 1, hours=parse_meeting_times(["MO 08:00-10:00"]))
         request = _reserve_room(transaction_id=transaction_id, program="course 0", term=DATED_TERM, fit=requirements)
         yield request._replace(planned=SMALL_ROOM.id, planned_only=True, over_capacity=True, accept=True, by_name=True)

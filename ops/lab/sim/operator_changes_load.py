@@ -138,7 +138,8 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _random_dated_correction(self) -> CorrectPlacements:
         """Return a random correction that applies from a day on or on one day. Some amend instead of moving."""
-        rng, correction = self.random, CorrectPlacements(**self._random_correction()._asdict())
+        rng = self.random
+        correction = CorrectPlacements(**self._random_correction()._asdict())
         day = rng.choice(DAYS)
         first, last = rng.choice((("", ""), ("", ""), (day, ""), (day, day)))
         if correction.changes and rng.random() < 0.6:
@@ -149,7 +150,8 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _random_term_dates_command(self) -> SetTermDates:
         """Return a command that adds or removes a holiday, or moves a term's last day."""
-        rng, holiday = self.random, self.random.choice(DAYS[5:7])
+        rng = self.random
+        holiday = self.random.choice(DAYS[5:7])
         command = SetTermDates(f"dates-{self._operator_command_count}", rng.choice(self.terms), REGISTRAR)
         return rng.choice(
             (

@@ -64,7 +64,8 @@ class TourClient:
 
     def _ask_for_rooms(self, term: InventedTerm) -> None:
         """Send the lecturers' requests as the web interface would."""
-        config, web_key = self._config, principals.web(self._config.servers[0].name)
+        config = self._config
+        web_key = principals.web(self._config.servers[0].name)
         for requester, faculty_id, title, room, requirements in term.pending_requests():
             request = build_room_request(config, faculty_id, term.name, room, title, requirements, requester)
             request = request._replace(attribution=Attribution(requester, PROXY, role=str(principals.REQUESTER)))

@@ -26,8 +26,10 @@ class AccountsReader:
     """Read the columns of accounts. If a table has none, suggest the unused columns that contain addresses."""
 
     def __init__(self, table: DetectedTable, notes: Diagnostics, term: TermDetails) -> None:
-        self._columns, self._notes = table.extra_column_indexes(ACCOUNTS), notes
-        stores_accounts, self._stores_assignments = term.stores_accounts, term.stores_assignments
+        self._columns = table.extra_column_indexes(ACCOUNTS)
+        self._notes = notes
+        stores_accounts = term.stores_accounts
+        self._stores_assignments = term.stores_assignments
         self._domains = term.account_domains
         for index in self._columns:
             notes.add("stored_accounts" if stores_accounts else "accounts_need_upgrade", table.title(index))

@@ -129,7 +129,8 @@ def _listed_rooms(
     room_finder: RoomFinder,
 ) -> list[set[tuple[str, str]]]:
     """Return the rooms that the file lists for each section, each as its name and the place in which it lies."""
-    rooms, buildings = table.extra_column_indexes(ROOM), table.extra_column_indexes(BUILDING)
+    rooms = table.extra_column_indexes(ROOM)
+    buildings = table.extra_column_indexes(BUILDING)
     places = [index for index in buildings if is_place_title(table.columns[index].title)]
     buildings = [index for index in buildings if index not in places][-1:]
     has_only_places = all(is_place_title(table.columns[index].title) for index in rooms)
@@ -213,7 +214,8 @@ def _pairs_that_share(values: Sequence[Iterable[object]], indexes: Sequence[int]
 def _connected_groups(links: Iterable[tuple[int, int]]) -> list[list[int]]:
     groups: dict[int, list[int]] = {}
     for left, right in links:
-        target, other_group = groups.setdefault(left, [left]), groups.setdefault(right, [right])
+        target = groups.setdefault(left, [left])
+        other_group = groups.setdefault(right, [right])
         if target is not other_group:
             target += other_group
             groups.update(dict.fromkeys(other_group, target))

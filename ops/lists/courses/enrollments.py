@@ -36,7 +36,8 @@ class Enrollments:
     """The enrollment columns of a table. Student systems export both a limit and a count, and either may be larger."""
 
     def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
-        self._table, self._notes = table, notes
+        self._table = table
+        self._notes = notes
         self._extra_columns = table.extra_column_indexes(SEATS)
         self._used_columns = [*table.column_indexes(SEATS)[:1], *self._extra_columns]
         words = [set(words_in(column.title)) for column in table.columns]

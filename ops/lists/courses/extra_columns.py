@@ -145,7 +145,8 @@ def detect_extra_columns(table: DetectedTable, *, has_hours: bool, lacks_ends: b
 
 def place_columns(table: DetectedTable) -> tuple[Sequence[int], Sequence[int]]:
     """Return the columns of rooms and of buildings, which tell a repeated row from a parallel class."""
-    rooms, buildings = table.extra_column_indexes(ROOM), table.extra_column_indexes(BUILDING)
+    rooms = table.extra_column_indexes(ROOM)
+    buildings = table.extra_column_indexes(BUILDING)
     # Earlier releases compared rooms despite a `-`. Otherwise their lists' repeated rows would now get a second room.
     titles = {
         index: table.columns[index].title

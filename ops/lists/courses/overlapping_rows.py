@@ -27,7 +27,8 @@ def merge_overlaps(
     Parts that stay separate get a warning, unless their rows name different rooms.
     """
     places = _RowPlaces(table, times_parser)
-    result, merged_rows = list[ImportedSection](), list[Row]()
+    result = list[ImportedSection]()
+    merged_rows = list[Row]()
     positions: dict[object, list[int]] = {}
     for section in sections:
         has_name = (section.parsed_row.requirements or ANY).group or section.crn

@@ -62,7 +62,8 @@ def separate_parallel_classes(
             classes_by_position[position] = classes
     if not classes_by_position:
         return sections
-    result, separated_rows = [], list[Row]()
+    result = []
+    separated_rows = list[Row]()
     for position, section in enumerate(sections):
         # Ids count equal rows. Further classes get theirs last, so that they never take that of an existing booking.
         transaction_id = section.transaction_id or builder.next_id(section.rows, section.parsed_row)

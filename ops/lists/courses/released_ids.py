@@ -50,7 +50,8 @@ def with_older_release_ids(
     """Give each section the id of a released section with which it shares a row, preferably an equal one."""
     ids = [builder.next_id(section.rows, section.parsed_row) for section in released_sections]
     position_of = {id(row): position for position, section in enumerate(released_sections) for row in section.rows}
-    result, taken = [], set[int]()
+    result = []
+    taken = set[int]()
     for section in sections:
         positions = sorted({position_of[id(row)] for row in section.rows if id(row) in position_of} - taken)
         equal_positions = [

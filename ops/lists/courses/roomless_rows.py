@@ -84,7 +84,8 @@ def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnos
     clues = _RoomlessClues(table, rooms)
     if not clues.indexes:
         return table.rows
-    reason_of, rows = cache_by_cells(clues.indexes, clues.reason_no_room_is_needed), []
+    reason_of = cache_by_cells(clues.indexes, clues.reason_no_room_is_needed)
+    rows = []
     for row in table.rows:
         if reason := reason_of(row):
             notes.add(reason.code, *reason.values, rows=[row])
@@ -117,7 +118,8 @@ class _RoomlessClues:
     """The columns (`indexes`) in which a table may say that a row needs no room."""
 
     def __init__(self, table: DetectedTable, rooms: RoomFinder) -> None:
-        self._table, self._room_finder = table, rooms
+        self._table = table
+        self._room_finder = rooms
         self._room_columns = table.extra_column_indexes(ROOM)
         self._descriptive_columns = table.extra_column_indexes(ROOM, BUILDING, NOTE, STATUS)
         self._flag_columns = table.extra_column_indexes(SKIP_FLAG)

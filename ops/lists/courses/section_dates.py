@@ -47,7 +47,8 @@ def with_exact_dates(
     days = [day for row in rows for day in (row.first, row.last) if day]
     has_all_dates = len(days) == 2 * len(rows)
     if is_series and has_all_dates:
-        first, last = max(min(days), calendar.first), min(max(days), calendar.last)
+        first = max(min(days), calendar.first)
+        last = min(max(days), calendar.last)
         requirements = _with_first_and_last_day(requirements, first, last, rounded, calendar)
         rounded &= calendar.days(first, last)
     if skips_breaks and requested_times != on_class_days:

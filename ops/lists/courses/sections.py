@@ -133,10 +133,13 @@ def read_sections(
     If one row of a section is invalid or ambiguous, the whole section is excluded. With `apart`, the meetings of a
     section are neither merged nor excluded together. `divide` marks the rows that must stay apart.
     """
-    sections, left_out = list[ImportedSection](), list[SkippedRow]()
+    sections = list[ImportedSection]()
+    left_out = list[SkippedRow]()
     for rows in [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser):
         row = rows[0]
-        times_text, group, problems = times_parser.times_text(row), clean_text(table.cell(row, GROUP)), Diagnostics()
+        times_text = times_parser.times_text(row)
+        group = clean_text(table.cell(row, GROUP))
+        problems = Diagnostics()
         has_failed_times = not times_text and _has_failed_times(table, row)
         unreadable_time = "" if has_failed_times else _find_unreadable_time(table, times_parser, row)
         if not (times_text or has_failed_times or unreadable_time):
@@ -257,7 +260,8 @@ def _exclude_incomplete_sections(
 def _warn_of_merged_courses(table: DetectedTable, sections: Iterable[ImportedSection], notes: Diagnostics) -> None:
     """Add a warning for sections whose rows differ in an ignored column that might identify a course."""
     candidates = possible_course_columns(table)
-    indexes, rows = set[int](), list[Row]()
+    indexes = set[int]()
+    rows = list[Row]()
     for section in sections:
         if len(section.rows) > 1 and not section.crn:
             differing = {index for index in candidates if len({cell_at(row, index) for row in section.rows} - {""}) > 1}

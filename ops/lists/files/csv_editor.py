@@ -22,7 +22,8 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
     """
     encoding = _detect_encoding(data)
     text = data.decode(encoding)
-    parts, line = [_BOM] if text.startswith(_BOM) else [], 1
+    parts = [_BOM] if text.startswith(_BOM) else []
+    line = 1
     for fields, end in _split_raw_records(text.removeprefix(_BOM), separator):
         lines = 1 + len(_LINE_END.findall("".join(fields)))
         for column, value in cells.get(line, {}).items():

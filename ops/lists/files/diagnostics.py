@@ -320,7 +320,8 @@ SHOWN_LINES: Final = 3
 def _format_lines(lines: Sequence[int]) -> str:
     if len(lines) == 1:
         return f"line {lines[0]}"
-    first_lines, remaining_count = lines[:SHOWN_LINES], len(lines) - SHOWN_LINES
+    first_lines = lines[:SHOWN_LINES]
+    remaining_count = len(lines) - SHOWN_LINES
     if remaining_count > 0:
         return f"lines {', '.join(map(str, first_lines))} and {remaining_count} more"
     return f"lines {', '.join(map(str, first_lines[:-1]))} and {first_lines[-1]}"

@@ -64,11 +64,13 @@ def read_sheet_details(archive: ZipFile) -> Mapping[str, SheetDetails]:
 
 def _read_ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
     with archive.open("content.xml") as content:
-        details, row = SheetDetails(), 0
+        details = SheetDetails()
+        row = 0
         for _, element in iterparse(content):
             if element.tag == f"{_TABLE}table":
                 yield element.get(f"{_TABLE}name", ""), details
-                details, row = SheetDetails(), 0
+                details = SheetDetails()
+                row = 0
             elif element.tag == f"{_TABLE}table-row":
                 rows = range(row, row + _read_count_attribute(element, "number-rows-repeated"))
                 _read_ods_row(element, rows[:_REPEATS_MAX], details)
@@ -119,7 +121,8 @@ def xlsx_sheet_files(archive: ZipFile) -> Iterator[tuple[str, str]]:
 def _read_xlsx_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
     formats = _read_xlsx_number_formats(archive)
     for name, file in xlsx_sheet_files(archive):
-        xml, details = archive.read(file), SheetDetails()
+        xml = archive.read(file)
+        details = SheetDetails()
         details.hidden_rows.update(cell_position[0] for _, cell_position in _find_with_positions(_HIDDEN_ROW, xml))
         for match, place in _find_with_positions(_ERROR_CELL, xml):
             if value := _VALUE.search(match[1]):

@@ -144,7 +144,8 @@ class Row(NamedTuple):
 
     def with_moved_cells(self, old_indexes: Mapping[int, int], width: int) -> Row:
         """Return the row with its columns rearranged. `old_indexes` has the present index for each new one."""
-        cells, count = [""] * width, len(self.cells)
+        cells = [""] * width
+        count = len(self.cells)
         for new, old in old_indexes.items():
             if old < count:
                 cells[new] = self.cells[old]
@@ -162,7 +163,8 @@ class Row(NamedTuple):
 
     def address(self, column: int) -> str:
         """Return a cell's address as a spreadsheet shows it, such as `B3`."""
-        letters, number = "", self.file_columns.get(column, column) + 1
+        letters = ""
+        number = self.file_columns.get(column, column) + 1
         while number:
             number, letter = divmod(number - 1, 26)
             letters = chr(ord("A") + letter) + letters
@@ -293,7 +295,9 @@ def iter_lines(text: str) -> Iterator[str]:
 def _parse_delimited(text: str, separator: str, clean: Callable[[str], str], rows_max: int) -> Table:
     if separator not in text:
         return Table((), 0)
-    rows, overlong_lines, widths = [], [], Counter[int]()
+    rows = []
+    overlong_lines = []
+    widths = Counter[int]()
     line, filled_cells, is_truncated = 1, 0, False
     try:
         for last_line, all_cells in _split_rows(text, separator):

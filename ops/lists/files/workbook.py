@@ -133,7 +133,8 @@ def _convert_cell(value: object, number_format: NumberFormat | str | None) -> st
     if isinstance(value, bool):
         return "1" if value else "0"
     if isinstance(value, int | float):
-        text, displayed_text = format_plain_number(value), format_as_displayed(value, number_format)
+        text = format_plain_number(value)
+        displayed_text = format_as_displayed(value, number_format)
         return text if text == displayed_text and "." not in text else [text, NUMBER, displayed_text]
     if isinstance(value, date):
         if str(value).removesuffix(" 00:00:00") not in _DAY_ONE:

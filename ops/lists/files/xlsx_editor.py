@@ -109,10 +109,13 @@ def _table_files(archive: ZipFile, sheet: str) -> Iterator[str]:
 def _edit_table(xml: str, cells: SheetCells) -> str:
     """Add the new titles to a table's definition, which must list one column for each column of its range."""
     wider = _widen_filter_range(xml, cells)
-    old, new, columns = _FILTER_RANGE.search(xml), _FILTER_RANGE.search(wider), _TABLE_COLUMNS.search(wider)
+    old = _FILTER_RANGE.search(xml)
+    new = _FILTER_RANGE.search(wider)
+    columns = _TABLE_COLUMNS.search(wider)
     if old is None or new is None or columns is None or wider == xml:
         return xml
-    prefix, ids = columns[1], list(map(int, _TABLE_COLUMN_ID.findall(columns[2])))
+    prefix = columns[1]
+    ids = list(map(int, _TABLE_COLUMN_ID.findall(columns[2])))
     titles = [cells[min(cells)][index + 1] for index in range(column_index(old[3]), column_index(new[3]))]
     added_xml = "".join(
         f'<{prefix}tableColumn id="{number}" name="{escape(title)}"/>'
@@ -126,17 +129,16 @@ def _edit_row(content: str, prefix: str, number: int, texts: Mapping[int, str], 
     """Return a row's cells with `texts` set. New cells of the first row, the titles, look like their neighbor."""
     elements, styles, column, end = {}, {}, -1, 0
     for cell in _CELL.finditer(content):
-        attributes, end = cell[2] or "", cell.end()
+        attributes = cell[2] or ""
+        end = cell.end()
         column = column_index(explicit[1]) if (explicit := _CELL_COLUMN.search(attributes)) else column + 1
         elements[column] = cell[0]
         if is_first or column in texts:
             styles[column] = "".join(_STYLE.findall(attributes))
     for column, text in sorted(texts.items()):
         style = styles.setdefault(column, styles.get(column - 1, "") if is_first else "")
-        start, value = (
-            f'<{prefix}c r="{_column_letters(column)}{number}"{style}',
-            f"<{prefix}t>{escape(text, quote=False)}</{prefix}t>",
-        )
+        start = f'<{prefix}c r="{_column_letters(column)}{number}"{style}'
+        value = f"<{prefix}t>{escape(text, quote=False)}</{prefix}t>"
         inline = f'{start} t="inlineStr"><{prefix}is>{value}</{prefix}is></{prefix}c>'
         elements[column] = inline if text else f"{start}/>"
     return "".join(elements[column] for column in sorted(elements)) + content[end:]
@@ -147,7 +149,8 @@ def _fit_column_widths(xml: str, cells: SheetCells) -> str:
     data = _SHEET_DATA.search(xml)
     if data is None:
         return xml
-    defined, prefix = max(map(int, _COLUMN_END.findall(xml, 0, data.end())), default=0), data[2]
+    defined = max(map(int, _COLUMN_END.findall(xml, 0, data.end())), default=0)
+    prefix = data[2]
     widths: dict[int, int] = {}
     for row in cells.values():
         for column, text in row.items():

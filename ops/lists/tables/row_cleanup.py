@@ -132,7 +132,8 @@ def is_total_label(name: str, *, strict: bool = False) -> bool:
 
     With `strict`, words that may be proper names do not count.
     """
-    words, totals = set(words_in(name)), _TOTALS if strict else _TOTALS | _SUMS
+    words = set(words_in(name))
+    totals = _TOTALS if strict else _TOTALS | _SUMS
     return bool(words & totals) and words <= totals | _TOTAL_MODIFIERS
 
 
@@ -141,7 +142,8 @@ def total_row_subject(name: str) -> str | None:
 
     Such a name may label a subtotal (`Engineering Total`) or be a course (`Total Quality Management`).
     """
-    words, totals = words_in(name), _TOTALS | _SUMS
+    words = words_in(name)
+    totals = _TOTALS | _SUMS
     if totals.isdisjoint(words[:1] + words[-1:]):
         return None
     return " ".join(word for word in words if word not in totals)

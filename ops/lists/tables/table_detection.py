@@ -254,7 +254,8 @@ class DetectedTable:
         """Return a row's labels (room features), from columns that list them and from yes/no columns."""
         result = []
         for index in self.column_indexes(LABELS):
-            label, text = self.columns[index].label, normalize_nfc("".join(row.cells[index : index + 1]))
+            label = self.columns[index].label
+            text = normalize_nfc("".join(row.cells[index : index + 1]))
             if label is None:
                 result += split_labels(text)
             elif not means_no(text.strip()):
@@ -411,7 +412,9 @@ def _find_sheet(name: str, source: DecodedFile) -> Table:
 
 def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTable]) -> DetectedTable:
     """Concatenate the rows of several sheets, reordering their cells to match the first sheet's columns."""
-    columns, rows, chosen = [*detected_tables[0].columns], [], dict[int, str]()
+    columns = [*detected_tables[0].columns]
+    rows = []
+    chosen = dict[int, str]()
     for table, detected in zip(tables, detected_tables, strict=True):
         indexes: dict[int, int] = {}
         for index, column in enumerate(detected.columns):
@@ -488,10 +491,12 @@ def read_columns(
             old_indexes = dict(enumerate(order))
             rows = [row.with_moved_cells(old_indexes, len(order)) for row in rows]
     fixed = {index: role for index, name in enumerate(names) if (role := roles.get(value_key(name)))}
-    chosen, taken_fields = {}, set()
+    chosen = {}
+    taken_fields = set()
     # A role that only one column can have passes from a suggested column to a chosen one.
     for index in sorted(fixed, key=lambda index: fixed[index].startswith(SUGGESTED)):
-        title, role = columns[index].title, fixed[index].removeprefix(SUGGESTED)
+        title = columns[index].title
+        role = fixed[index].removeprefix(SUGGESTED)
         column = Column(title, LABELS, names[index]) if role == FEATURE else column_with_role(title, role, vocabulary)
         chosen[index] = Column(title, IGNORED) if role != fixed[index] and column.field in taken_fields else column
         if not _may_repeat(column.field, vocabulary):

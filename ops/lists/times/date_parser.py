@@ -183,7 +183,8 @@ class DateParser:
             if self._is_day_first == self._is_month_first and first != second:
                 raise TimeParseError("unclear_date", cell)
             return (last, second, first) if self._is_day_first else (last, first, second)
-        match, months = _NAMED.fullmatch(text), self._months_by_word.get(_find_month_word(text))
+        match = _NAMED.fullmatch(text)
+        months = self._months_by_word.get(_find_month_word(text))
         if is_serial_date(cell):
             raise TimeParseError("serial", cell)
         if match is None or not months or _DAY_OR_YEAR.fullmatch(text):

@@ -28,7 +28,8 @@ _PLAIN_MINUTES_MIN: Final = 15
 
 def parse_duration_minutes(cell: str, title: str) -> int:
     """Return the minutes in a cell of the column `title`, or raise `TimeParseError`."""
-    text, minutes = fold_for_search(cell), 0.0
+    text = fold_for_search(cell)
+    minutes = 0.0
     if match := _CLOCK.fullmatch(text):
         minutes = 60 * int(match[1]) + int(match[2])
     elif match := _WITH_UNITS.fullmatch(text):

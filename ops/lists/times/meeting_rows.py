@@ -77,8 +77,11 @@ class RowTimesParser:
         calendar: TermCalendar | None = None,
     ) -> None:
         columns = table.columns
-        self._table, self._default_duration, self._has_first_day = table, duration, first_day is not None
-        self._day_columns, self._time_columns = table.column_indexes(DAYS), _time_columns(table)
+        self._table = table
+        self._default_duration = duration
+        self._has_first_day = first_day is not None
+        self._day_columns = table.column_indexes(DAYS)
+        self._time_columns = _time_columns(table)
         self._duration_columns = table.extra_column_indexes(DURATION)[:1]
         self._day_names_by_column = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
         self._weekday_titles = {
@@ -182,13 +185,17 @@ class RowTimesParser:
         The first set lacks dates that are written only in the first row of their day. The second set may be weekly
         classes, but is a minority among single meetings.
         """
-        same_day, other_day = set[_Position](), set[_Position]()
-        previous_date, dated_count, weeks = None, 0, self._table.column_indexes(WEEKS)
+        same_day = set[_Position]()
+        other_day = set[_Position]()
+        previous_date = None
+        dated_count = 0
+        weeks = self._table.column_indexes(WEEKS)
         are_dates_needed = self._has_first_day or self._needs_first_day
         for row in self._table.rows if are_dates_needed and self._dates.has_date_per_row else ():
             hours = self._cached_hours_or_error(row)
             if self._dates.cells(row):
-                previous_date, dated_count = self._dates.single_date(row), dated_count + 1
+                previous_date = self._dates.single_date(row)
+                dated_count = dated_count + 1
             elif not isinstance(hours, TimeParseError) and not any(cell_at(row, index) for index in weeks):
                 days = weekdays_of(hours)
                 if previous_date is not None and days == {previous_date.weekday()}:
@@ -378,7 +385,8 @@ class RowWeeksParser:
     """
 
     def __init__(self, table: DetectedTable, first_day: date | None, calendar: TermCalendar | None = None) -> None:
-        self._columns, self._calendar = table.column_indexes(WEEKS), calendar
+        self._columns = table.column_indexes(WEEKS)
+        self._calendar = calendar
         self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
         self._dates = RowDates(table, first_day, calendar) if first_day else None
         self.listed_weeks = cache_by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
@@ -401,7 +409,8 @@ class RowWeeksParser:
             if not is_placeholder(cell := cell_at(row, index)):
                 weeks |= parse_weeks(cell)
         if dates := self._dates.dates(row) if self._dates else {}:
-            first, last = min(dates), max(dates)
+            first = min(dates)
+            last = max(dates)
             if self._calendar and (last < self._calendar.first or first > self._calendar.last):
                 raise TimeParseError("not_in_term", dates[first])
             weeks |= week_mask(range(self._week_number(first, dates[first]), self._week_number(last, dates[last]) + 1))
@@ -416,7 +425,8 @@ class RowWeeksParser:
         dates = self._dates.dates(row) if self._dates else {}
         if self._dates is None or not dates:
             return None, None
-        first, last = min(dates), max(dates)
+        first = min(dates)
+        last = max(dates)
         spanned_weeks = week_mask(range(self._week_number(first, ""), self._week_number(last, "") + 1))
         # A lone date beside several weekdays names their week.
         names_week = len(self._dates.cells(row)) == 1 and hours[0] // SLOTS_A_DAY != hours[-2] // SLOTS_A_DAY

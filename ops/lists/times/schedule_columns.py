@@ -84,7 +84,8 @@ def resolve_ambiguous_columns(table: DetectedTable) -> DetectedTable:
     table = replace(table, columns=_map_weekday_letters(table.columns))
     table = _map_exam_columns(map_weekday_row(replace(table, columns=_map_weekday_names(table))))
     table = _map_titles_with_legends(table)
-    group, shift = table.column_index(GROUP), table.column_index(SHIFT)
+    group = table.column_index(GROUP)
+    shift = table.column_index(SHIFT)
     if group is None or (shift is not None and group not in chosen and _has_sections_in_shift(table, shift, group)):
         group = shift
 
@@ -187,7 +188,8 @@ def _sample_cells(table: DetectedTable, index: int) -> Sequence[str]:
 
 def _map_exam_columns(table: DetectedTable) -> DetectedTable:
     """Use columns such as `Exam Date`, unless the table lists weekly classes and merely mentions their exams."""
-    exams, exam_words = table, word_set(EXAM_WORDS)
+    exams = table
+    exam_words = word_set(EXAM_WORDS)
     for index in table.column_indexes(IGNORED):
         words = words_in(table.columns[index].title)
         if not exam_words.isdisjoint(words):
@@ -198,7 +200,8 @@ def _map_exam_columns(table: DetectedTable) -> DetectedTable:
                 exams = exams.with_field(index, field)
     if exams is table:
         return table
-    classes, dates = RowTimesParser(table, duration=SLOT_MINUTES), RowDates(exams)
+    classes = RowTimesParser(table, duration=SLOT_MINUTES)
+    dates = RowDates(exams)
     agreements = Counter[bool]()
     for row in table.rows:
         try:
@@ -244,7 +247,8 @@ def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Sequence[Diagnost
     notes = Diagnostics()
     needs_ends = lacks_ends and not table.extra_column_indexes(DURATION)
     for index in table.unused_column_indexes():
-        words, cells = words_in(table.columns[index].title), _sample_cells(table, index)
+        words = words_in(table.columns[index].title)
+        cells = _sample_cells(table, index)
         names_times = any(field_for_title(word, SECTIONS) in (HOURS, FROM, UNTIL, *WEEKDAYS) for word in words)
         counts_hours = 2 * sum(map(_is_number, cells)) > len(cells)  # credits, of which some are ranges
         if needs_ends and _seems_to_hold_times(table, index):
@@ -273,7 +277,8 @@ def unused_days(table: DetectedTable, times_parser: RowTimesParser) -> Sequence[
     """Return a warning for each ignored column that names days on which its rows are not booked."""
     notes = Diagnostics()
     for index in table.unused_column_indexes():
-        words, cells = words_in(table.columns[index].title), list(table.distinct_cells(index))
+        words = words_in(table.columns[index].title)
+        cells = list(table.distinct_cells(index))
         if not cells or len(cells) > _SAMPLE_CELLS or not word_set(EXAM_WORDS).isdisjoint(words):
             continue
         # Single letters are more often codes for something else, such as `M` for the main campus.
@@ -283,7 +288,8 @@ def unused_days(table: DetectedTable, times_parser: RowTimesParser) -> Sequence[
         built_in_only = times_parser.has_built_in_days and not names_days
         if not (names_days or looks_like_days) or not are_weekday_cells(cells, built_in_only=built_in_only):
             continue
-        parser, rows = MeetingTimeParser([f"{cell} 8-9" for cell in cells]), []
+        parser = MeetingTimeParser([f"{cell} 8-9" for cell in cells])
+        rows = []
         for row in table.rows_with(index, cells):
             with suppress(TimeParseError):
                 if not weekdays_of(times_parser.hours(row)).issuperset(parser.days_in(cell_at(row, index))):
@@ -302,6 +308,7 @@ def find_ignored_times(table: DetectedTable) -> tuple[str, str] | None:
 
 
 def _seems_to_hold_times(table: DetectedTable, index: int) -> bool:
-    field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample_cells(table, index)
+    field = field_for_title(table.columns[index].title, SECTIONS)
+    cells = _sample_cells(table, index)
     may_name_times = field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS)
     return (may_name_times and are_mostly_times(cells)) or are_mostly_datetimes(cells)

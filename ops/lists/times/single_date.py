@@ -61,7 +61,8 @@ class UnbookableDate(ValueError):
 
     def __init__(self, code: str, **values: object) -> None:
         super().__init__(code)
-        self.code, self.values = code, values
+        self.code = code
+        self.values = values
 
 
 class _Entry(NamedTuple):
@@ -88,10 +89,12 @@ def parse_dates(text: str, calendar: TermCalendar | None) -> tuple[DatedSpan, ..
     The year defaults to the term's. Without a calendar, every date needs its year. Raises UnbookableDate, or
     TimeParseError for invalid times.
     """
-    spans, times = set[DatedSpan](), ""
+    spans = set[DatedSpan]()
+    times = ""
     for entry in reversed(_split_entries(text)):
         times = entry.times or times
-        first, last = _parse_date_text(entry.first, calendar), _parse_date_text(entry.last, calendar)
+        first = _parse_date_text(entry.first, calendar)
+        last = _parse_date_text(entry.last, calendar)
         if not times:
             raise UnbookableDate("no_times", day=first)
         if last < first:
@@ -125,7 +128,8 @@ def _split_entries(text: str) -> Sequence[_Entry]:
 
 
 def _starts_new_date(piece: str, previous_text: str) -> bool:
-    previous, entry = _parse_entry(previous_text), _parse_entry(piece)
+    previous = _parse_entry(previous_text)
+    entry = _parse_entry(piece)
     if previous is None or entry is None or not _has_month(entry.first):
         return False
     # After a date with times, `14.30-16.00` is a further time of that date.

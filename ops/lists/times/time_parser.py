@@ -121,7 +121,8 @@ class MeetingTimeParser:
         refused, because in a timetable it may also mean two days.
         """
         is_exported = _AS_EXPORTED.fullmatch(cell) is not None
-        text, position = _normalize(cell), 0
+        text = _normalize(cell)
+        position = 0
         meetings = set[tuple[int, int]]()
         for match in _RANGE.finditer(text):
             preceding_text = text[position : match.start()]
@@ -160,7 +161,8 @@ class MeetingTimeParser:
         """Raise `TimeParseError` if `am` or `pm` is probably missing or wrong."""
         start, end = _parse_start_and_end(match)
         if _may_lack_pm(match, self._earliest_start):
-            as_typed, afternoon_range = _format_range(match, 0), _format_range(match, 12)
+            as_typed = _format_range(match, 0)
+            afternoon_range = _format_range(match, 12)
             if start < EARLIEST:
                 raise TimeParseError("at_night", afternoon_range, f"{as_typed} pm")
             raise TimeParseError("half_day", afternoon_range, f"{as_typed} am")
@@ -198,7 +200,8 @@ def _parse_start_and_end(match: re.Match[str]) -> tuple[int, int]:
     If only one of them has `am` or `pm`, the other is placed in the half of the day that gives the shorter meeting.
     """
     hour, minute, half, end_hour, end_minute, end_half = match.groups()
-    start, end = int(hour) * 60 + int(minute or 0), int(end_hour) * 60 + int(end_minute or 0)
+    start = int(hour) * 60 + int(minute or 0)
+    end = int(end_hour) * 60 + int(end_minute or 0)
     if half:
         start = start % _NOON + _NOON * (half == "pm")
     if end_half:

@@ -46,9 +46,11 @@ def map_weekday_row(table: DetectedTable) -> DetectedTable:
 
 def _with_warnings_of_further_days(table: DetectedTable, run: Mapping[int, str]) -> DetectedTable:
     """Return the table with a warning for each column of `run` that marks a day which the row's days lack."""
-    notes, day_columns = Diagnostics(table.notes), table.column_indexes(DAYS)
+    notes = Diagnostics(table.notes)
+    day_columns = table.column_indexes(DAYS)
     cells = [cell for column in _filled_columns(table, DAYS) if are_weekday_cells(list(column)) for cell in column]
-    parser, days_of_cell = MeetingTimeParser([f"{cell} 8-9" for cell in cells]), {}
+    parser = MeetingTimeParser([f"{cell} 8-9" for cell in cells])
+    days_of_cell = {}
     for cell in cells:
         with suppress(TimeParseError):
             days_of_cell[cell] = {WEEKDAYS[day] for day in parser.days_in(cell)}
@@ -69,7 +71,8 @@ def require_whole_week(table: DetectedTable) -> None:
     Its sections would otherwise be booked on only some of their days.
     """
     days = {index: WEEKDAYS.index(table.columns[index].field) for index in table.column_indexes(*WEEKDAYS)}
-    known_indexes, unused = list(days), table.unused_column_indexes()
+    known_indexes = list(days)
+    unused = table.unused_column_indexes()
     # `M` is Monday beside `TH`, but Tuesday or Wednesday beside `JU`.
     languages = [
         language

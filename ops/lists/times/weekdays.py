@@ -128,7 +128,8 @@ class WeekdayParser:
         built_in_only: Do not try the other languages, which are slow to load.
         """
         self._cells = list(cells)
-        self._preferred_languages, self._doubtful_codes = preferred, doubtful
+        self._preferred_languages = preferred
+        self._doubtful_codes = doubtful
         self._dash_is_separator = any(_THREE_JOINED.search(text) for texts in self._cells for text in texts)
         self._two_word_names: Collection[str] = ()
         self._days_by_word: dict[str, set[tuple[int, ...]]] = {}
@@ -236,7 +237,8 @@ class WeekdayParser:
         A short word is accepted only in a language that knows most of the column, or in a built-in language unless the
         column is mostly in another one. This keeps a typo from becoming a day of an unrelated language.
         """
-        remaining, may_mix = set(self._word_counts), True
+        remaining = set(self._word_counts)
+        may_mix = True
         while remaining:
             language_matches = [self._match_language(language, remaining) for language in load_all_languages()]
             best = _best_matches(language_matches)

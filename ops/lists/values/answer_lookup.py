@@ -81,7 +81,9 @@ def find_kept_answers(
     given_roles: Mapping[str, str],
 ) -> tuple[list[KeptAnswers], dict[int, DetectedTable]]:
     """Return the answers of the most similar list of each faculty in the file, and the rows of those faculties."""
-    found, tables, served = [], dict[int, DetectedTable](), set[int]()
+    found = []
+    tables = dict[int, DetectedTable]()
+    served = set[int]()
     for record in sorted(filter(header.similarity, saved), key=header.similarity, reverse=True):
         if served.issuperset(record.faculty_ids):
             continue
@@ -94,7 +96,8 @@ def find_kept_answers(
         is_same_kind = is_same_kind or record.lists_exams == lists_exams(table, record_options, kept.table)
         if kept.table and not has_times(kept.table) and has_times(suggest_roles(source, record_options)):
             # A table without meeting times has no roles for sections.
-            kept, is_same_kind = kept._replace(table={}), is_same_kind and has_answers(record)
+            kept = kept._replace(table={})
+            is_same_kind = is_same_kind and has_answers(record)
         listed = split_by_faculty(table, record_options, kept.meanings) if is_same_kind else {}
         if not listed.keys().isdisjoint((ANY_FACULTY, *kept.record.faculty_ids)):
             found.append(kept)
@@ -177,7 +180,8 @@ def merge_answers(
     # After an upgrade, only some faculties' answers may have titles yet.
     choices = [header.roles_of(each.columns) if each.columns else each.roles for each in involved]
     roles = {key: role for choice in choices for key, role in choice.items()}
-    table, disputed_keys = dict[str, str](), []
+    table = dict[str, str]()
+    disputed_keys = []
     for each in found:
         table |= {key: role for key, role in each.table.items() if table.get(key, "") in ("", IGNORED, ADDED)}
     for key in roles:
@@ -208,7 +212,8 @@ def _values_answered_by_others(
     table: DetectedTable, own: Sequence[ValueMeaning], merged: Sequence[ValueMeaning]
 ) -> Iterator[tuple[str, str]]:
     """Yield the column and value of each meaning that would change a faculty's rows although it is not its own."""
-    own_meanings, all_meanings = ColumnMeanings(table, (), own), ColumnMeanings(table, (), merged)
+    own_meanings = ColumnMeanings(table, (), own)
+    all_meanings = ColumnMeanings(table, (), merged)
     for index, meanings in all_meanings.by_column.items():
         for value in all_meanings.count_values([index]):
             if all_meanings.meaning_of(index, value) not in (NOTHING, UNDECIDED, own_meanings.meaning_of(index, value)):

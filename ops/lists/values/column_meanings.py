@@ -38,7 +38,8 @@ class ColumnMeanings:
     """
 
     def __init__(self, table: DetectedTable, given: Sequence[ValueMeaning], kept: Sequence[ValueMeaning]) -> None:
-        self._table, self.names = table, table.names
+        self._table = table
+        self.names = table.names
         self._indexes = {value_key(name): index for index, name in enumerate(self.names)}
         self.by_column: dict[int, dict[str, str]] = {}
         self.notes: list[Diagnostic] = []
@@ -59,11 +60,13 @@ class ColumnMeanings:
     def _find_columns(self, name: str) -> Sequence[int]:
         """Return the column with this name, or the columns of a range such as `Monday..Friday`."""
         ends = [name] if value_key(name) in self._indexes else name.rsplit(COLUMN_RANGE, 1)
-        first, last = self._indexes.get(value_key(ends[0])), self._indexes.get(value_key(ends[-1]))
+        first = self._indexes.get(value_key(ends[0]))
+        last = self._indexes.get(value_key(ends[-1]))
         return () if first is None or last is None else range(first, last + 1)
 
     def _add(self, answer: ValueMeaning) -> None:
-        indexes, key = self._find_columns(answer.column), value_key(answer.value)
+        indexes = self._find_columns(answer.column)
+        key = value_key(answer.value)
         if not indexes:
             raise InvalidImportFile(Diagnostic("absent_column", (answer.column, ", ".join(self.names))))
         for index in indexes:
@@ -100,7 +103,8 @@ class ColumnMeanings:
 
     def count_values(self, indexes: Sequence[int]) -> Counter[str]:
         """Count the cells of some columns that have each value, as the file has them."""
-        counts, rows = Counter[str](), [row for row in self._table.rows if not row.is_hidden]
+        counts = Counter[str]()
+        rows = [row for row in self._table.rows if not row.is_hidden]
         for index in indexes:
             cells = Counter([row.cells[index] if index < len(row.cells) else "" for row in rows])
             for cell, count in cells.items():
@@ -113,7 +117,8 @@ class ColumnMeanings:
         cells = [*row.cells, *[""] * (len(self.names) - len(row.cells))]
         result = RowMeaning()
         for index in self.by_column:
-            cell, texts = cell_at(row, index), {}
+            cell = cell_at(row, index)
+            texts = {}
             for value in self.values_in(index, cell):
                 kind, _, argument = self.meaning_of(index, value).partition(":")
                 if kind == SKIP:
@@ -163,7 +168,9 @@ def with_meanings(
 
 def without_skipped_rows(table: DetectedTable) -> DetectedTable:
     """Remove the rows that a meaning skips, or leaves without a day."""
-    notes, rows, weekdays = Diagnostics(table.notes), [], table.column_indexes(*WEEKDAYS)
+    notes = Diagnostics(table.notes)
+    rows = []
+    weekdays = table.column_indexes(*WEEKDAYS)
     for row in table.rows:
         cause = row.meaning.skipped_by
         for index, cell in row.meaning.replaced_cells:

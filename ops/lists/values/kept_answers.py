@@ -186,7 +186,8 @@ def _choose_table(
 ) -> tuple[ListOptions, list[Diagnostic]]:
     """Return the options with the roles of the columns, and notes on new columns."""
     header, kept, earlier = known.header, known.kept, known.earlier
-    options_to_read, notes = with_roles(options, header, kept, known.given_roles), list[Diagnostic]()
+    options_to_read = with_roles(options, header, kept, known.given_roles)
+    notes = list[Diagnostic]()
     if kept.table and not options.columns:
         column_names = {key: header.name_of(key) for key in header.keys}
         options_to_read, notes = with_kept_table(source, options_to_read, kept.table, column_names)
@@ -208,7 +209,8 @@ def _read_with_table(
 ) -> _Reading:
     """Read a list with the chosen table or, if that proves to be another list's, by its titles."""
     found, kept, given_roles, disputed_keys = known.found, known.kept, known.given_roles, known.disputed_keys
-    result, is_other_list = read(options_to_read), not found
+    result = read(options_to_read)
+    is_other_list = not found
     # A guessed table protects the bookings that it made, so it must not stop a list that has none.
     is_new_list = bool(known.earlier.table) and not has_bookings(result, options.details)
     if is_new_list:

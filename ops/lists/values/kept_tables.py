@@ -82,7 +82,9 @@ def with_kept_table(
     gone = {key: role for key, role in table.items() if key not in names}
     # A column that was added beside another takes over once that one is gone.
     roles |= {key: "" for key in names if gone and roles[key] == SUGGESTED + ADDED}
-    new_keys, notes, order = [key for key in names if not roles[key]], [], list(roles)
+    new_keys = [key for key in names if not roles[key]]
+    notes = []
+    order = list(roles)
     suggestions = suggest_roles(source, replace(options, roles=roles)) if new_keys else {}
     present_roles = {roles[key].removeprefix(SUGGESTED) for key in names}
     for key in filter(suggestions.get, new_keys):

@@ -127,7 +127,8 @@ class ListHeader:
 
 
 def _identify_columns(titles: Sequence[str]) -> dict[_ColumnId, _TitledColumn]:
-    counts, columns = Counter[str](), {}
+    counts = Counter[str]()
+    columns = {}
     for title, name in zip(titles, name_columns(titles), strict=True):
         title = clean_text(truncate_for_message(title))
         columns[value_key(title), counts[value_key(title)]] = _TitledColumn(title, name)

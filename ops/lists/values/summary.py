@@ -168,7 +168,8 @@ def _count_values(
         if is_unused and not is_answered:  # a column of ids has a value for every row
             counts, omitted_count = counts[:LISTED_MAX], len(counts[LISTED_MAX:])
         for text, count in counts:
-            key, meaning = value_key(text), meanings.meaning_of(index, text)
+            key = value_key(text)
+            meaning = meanings.meaning_of(index, text)
             is_unclear = meaning == UNDECIDED or (may_be_unclear and key in quoted)
             is_understood = has_marks and (not text or (holds_times and mentions_time(text)))
             if is_unclear or meaning != NOTHING or not is_understood:

@@ -110,7 +110,8 @@ def _build_requirements(
         from ops.lists.times.time_parser import starts_with_time  # slow to import
 
         if days.start and days.start == days.end and starts_with_time(when):
-            when, days = f"{days.start} {when}", DayRange()
+            when = f"{days.start} {when}"
+            days = DayRange()
         if dates := parse_dates(when, weeks, read_calendar):
             values["dates"] = dates
             notes.append(describe_dates(dates))
@@ -118,7 +119,8 @@ def _build_requirements(
             values["hours"] = parse_hours("when", when)
             if not (days.start or days.end):
                 notes.append(describe_hours(values["hours"], weeks))
-    requirements, calendar = Requirements(**values), None
+    requirements = Requirements(**values)
+    calendar = None
     if requirements.dates or (requirements.hours and (days.start or days.end)):
         with suppress(OperationError):  # without a log on this machine, only the primary checks the days
             calendar = read_calendar()

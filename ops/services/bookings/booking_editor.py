@@ -55,7 +55,8 @@ class BookingEditor:
     """
 
     def __init__(self, booking: BookingState, base: CorrectPlacements) -> None:
-        self.booking, self.base_command = booking, base
+        self.booking = booking
+        self.base_command = base
         self.key: SectionKey = booking.faculty_id, booking.transaction_id
 
     @property
@@ -168,7 +169,9 @@ class BookingEditor:
         self, new: Series, hours: Hours, first: date | None, last: date | None, today: date | None
     ) -> bool:
         """Return whether a series stops short of an earlier first day or a later last day."""
-        calendar, new_meetings, day = new.calendar, new.meetings or self.meetings, timedelta(days=1)
+        calendar = new.calendar
+        new_meetings = new.meetings or self.meetings
+        day = timedelta(days=1)
         gaps = NEVER
         if first is not None and first < self.meetings[0].day:
             gaps |= calendar.days(first, new_meetings[0].day - day)
@@ -246,7 +249,8 @@ class BookingEditor:
     def _choose_occurrence(
         self, candidates: Sequence[Occurrence], day: date, start: int | None, during: Hours, code_if_none: str
     ) -> Occurrence:
-        calendar, hours = self._require_calendar_containing(day), Times.of(during)
+        calendar = self._require_calendar_containing(day)
+        hours = Times.of(during)
         matches = [
             meeting
             for meeting in candidates
@@ -290,7 +294,8 @@ class BookingEditor:
 
     def with_destination_room(self, command: CorrectPlacements, *destinations: str) -> CorrectPlacements:
         """Return the same change, with the new meetings in exactly these rooms."""
-        old, new = self.booking.requirements, self.requirements_after(command)
+        old = self.booking.requirements
+        new = self.requirements_after(command)
         added = Times.of(new.times) - unchanged_meetings(old.times, new.times)
         # A room that served all old meetings follows the booking to its new times, so the change must start from it.
         placements = reschedule_placements(self.booking.placements, old.times, new.times)

@@ -77,7 +77,8 @@ def plan_change(
 ) -> CommandPlan[CorrectPlacements]:
     """Plan a change of the booking with this faculty and id. Raises InvalidInput or Forbidden."""
     role = actor.role_for([key[0]])
-    booking, notes = find_booking(history, key), list[Note]()
+    booking = find_booking(history, key)
+    notes = list[Note]()
     if change.fields.seats and booking.headcount and booking.room_count:
         notes.append(Note("amend.seats_for_each_room", {"seats": str(change.fields.seats)}))
     empty = attempt.empty_correction(booking.term.name, role, history.seq)

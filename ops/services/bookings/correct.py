@@ -114,7 +114,8 @@ def _build_command(
     if correction.swap:
         changes += builder.swap(*correction.swap).changes
     for change in correction.changes:
-        room, to = builder.canonical_room_name(change.room), change.to and builder.canonical_room_name(change.to)
+        room = builder.canonical_room_name(change.room)
+        to = change.to and builder.canonical_room_name(change.to)
         changes.append(change._replace(room=room, to=to).as_simple_change())
     named_rooms = {(change.faculty_id, change.transaction_id, change.room) for change in changes}
     closing = builder.close(correction.closes, move=correction.move)

@@ -72,7 +72,8 @@ def dry_run(state: Fold, command: BookingCommand, now: Moment | None = None) -> 
         for seq, event in enumerate(decision.events, start=state.seq + 1):
             machine.evolve(event, seq, 0)
     term, alternatives = machine.inventory.terms[command.term], {}
-    free_rooms, catalog = FreeRooms(term), term.catalog
+    free_rooms = FreeRooms(term)
+    catalog = term.catalog
     for faculty_id, transaction_id in unplaced_by_section.keys() & {_key_of(change) for change in command.changes}:
         missing_times = unplaced_by_section[faculty_id, transaction_id]
         _, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
@@ -134,7 +135,8 @@ def require_previewed_outcome(command: CorrectPlacements, preview: DryRunResult)
 
 def build_exact_amendment(key: SectionKey, old: Requirements, new: Requirements) -> Amendment:
     """Return the amendment from `old` to `new` for an `exact` correction."""
-    old_values, values = old._asdict(), new._asdict()
+    old_values = old._asdict()
+    values = new._asdict()
     changed_values = {name: value for name, value in values.items() if value != old_values[name]}
     return Amendment(*key, **changed_values or {"seats": new.seats})
 
@@ -142,7 +144,8 @@ def build_exact_amendment(key: SectionKey, old: Requirements, new: Requirements)
 def with_alternative_room(command: CorrectPlacements, effect: BookingEffect, room: str) -> CorrectPlacements:
     """Give a room to a section at the times at which a previewed correction would leave it without one."""
     assert effect.unplaced is not None
-    key, changes = effect.key, list(command.changes)
+    key = effect.key
+    changes = list(command.changes)
     if any(_key_of(change) == key and change.to == "" for change in changes):
         changes = [
             change._replace(to=room) if _key_of(change) == key and change.to == "" else change for change in changes

@@ -26,7 +26,8 @@ class InvalidCorrection(InvalidInput):
 
     def __init__(self, code: str, values: Mapping[str, object], suggestion: date | None = None) -> None:
         super().__init__("", f"correction_errors.{code}", values, REFUSED)
-        self.code, self.suggestion = code, suggestion
+        self.code = code
+        self.suggestion = suggestion
 
     def text(self, translate: Translations | None = None, name_field: Callable[[str], str] = str) -> str:
         translate = translate or get_translations("en")

@@ -34,7 +34,8 @@ class CorrectionBuilder:
         scope: CorrectionScope = WHOLE_TERM,
         seq: int | None = None,
     ) -> None:
-        self.history, self.seq = history, history.seq if seq is None else seq
+        self.history = history
+        self.seq = history.seq if seq is None else seq
         term = history.terms.get(base.term)
         is_open = term is not None and term.opened_seq <= self.seq
         self.query = PlacementQuery(history, base.term, self.seq) if is_open else None
@@ -105,7 +106,8 @@ class CorrectionBuilder:
         """Return the next date on which a room is used at the scope's hours or, if there is none, the previous one."""
         if (first := self._scope.first) is None:
             return None
-        parts, hours = self.parts_of(room), Times.of(self._scope.hours)
+        parts = self.parts_of(room)
+        hours = Times.of(self._scope.hours)
         days = (
             occurrence.day
             for section in self.sections

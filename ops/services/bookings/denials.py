@@ -37,7 +37,8 @@ def plan_dismissal(actor: Actor, key: tuple[int, str], term: str, attempt: Attem
 
 
 def first_day_for_remedies(history: RequestHistory, booking: Booking) -> date:
-    time, calendar = now(), find_term_calendar(history, booking.term.name, {})
+    time = now()
+    calendar = find_term_calendar(history, booking.term.name, {})
     return first_remaining_day(booking.hours, calendar, time.date(), time.hour * 60 + time.minute)
 
 
@@ -48,7 +49,8 @@ def remedy_form_key(remedy: Remedy) -> str:
 
 def find_offers(history: RequestHistory, denied: Booking) -> dict[str, Remedy]:
     """Return the remedies that can be booked for a denied request, by their keys."""
-    reason, first_day = build_explanation(history, denied.number), first_day_for_remedies(history, denied)
+    reason = build_explanation(history, denied.number)
+    first_day = first_day_for_remedies(history, denied)
     remedies = shortfall_of(history, denied.number, reason, first_day).remedies
     return {remedy_form_key(remedy): remedy for remedy in remedies if remedy.kind in BOOKABLE_KINDS}
 
@@ -65,7 +67,8 @@ def find_remedy(history: RequestHistory, denied: Booking, key: str, room_id: str
 
 def remedy_requirements(history: RequestHistory, denied: Booking, remedy: Remedy) -> Requirements:
     """Return the requirements for a denied section's remaining meetings, at the remedy's times."""
-    calendar, first_day = find_term_calendar(history, denied.term.name, {}), first_day_for_remedies(history, denied)
+    calendar = find_term_calendar(history, denied.term.name, {})
+    first_day = first_day_for_remedies(history, denied)
     requirements = remedy.applied_to(remaining_requirements(denied.requirements, calendar, first_day))
     if requirements.dates:  # the servers derive the hours and weeks of a list of dates
         requirements = requirements._replace(hours=(), weeks=0)
@@ -76,7 +79,8 @@ def plan_offer(
     history: RequestHistory, actor: Actor, denied: Booking, key: str, room_id: str, booking_id: str
 ) -> CommandPlan[ProgramRequest] | None:
     """Plan the booking of an offer, or return None if it is no longer available. Raises Forbidden."""
-    role, asked = actor.require_role(principals.program(denied.faculty_id)), denied.parameters
+    role = actor.require_role(principals.program(denied.faculty_id))
+    asked = denied.parameters
     if key == SMALLER_ROOM:
         actor.operator_role()
     if (remedy := find_remedy(history, denied, key, room_id)) is None:

@@ -45,11 +45,14 @@ def moves_back_to_reopened_rooms(
 
 class _Reopening:
     def __init__(self, corrections: CorrectionBuilder, rooms: Sequence[str]) -> None:
-        self._correction_builder, self._history, self._seq = corrections, corrections.history, corrections.seq
+        self._correction_builder = corrections
+        self._history = corrections.history
+        self._seq = corrections.seq
         term = self._history.terms[corrections.base_command.term]
         self._room_ids = ids = term.catalog_at(self._seq).ids
         self._rooms = term.catalog_at(self._seq).rooms
-        parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times
+        parts = set[str]().union(*map(corrections.parts_of, rooms))
+        scope = corrections.date_scope.times
         closed_times = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
         self._unavailable_times_by_room = {
             room: times - scope if room in parts else times for room, times in closed_times.items()
@@ -89,7 +92,8 @@ class _Reopening:
     def _build_moves_to_former_rooms(self, booking: Booking, closing_seqs: Sequence[int]) -> Iterator[Move]:
         remaining_placements = booking.placements
         for seq in closing_seqs:
-            old_placements, new_placements = booking.at(seq - 1).placements, booking.at(seq).placements
+            old_placements = booking.at(seq - 1).placements
+            new_placements = booking.at(seq).placements
             for room, old_times, as_lab in old_placements:
                 lost_times = self._still_suitable_times(
                     booking, seq, room, old_times - times_in_room(new_placements, room)
@@ -119,7 +123,8 @@ class _Reopening:
         """Give an exam the rooms that it left in a closure, including those that its new rooms made unnecessary."""
         placements = booking.placements
         for seq in closing_seqs:
-            old, new = booking.at(seq - 1).placements, booking.at(seq).placements
+            old = booking.at(seq - 1).placements
+            new = booking.at(seq).placements
             lost = {
                 each: self._still_suitable_times(booking, seq, each.room, each.times - times_in_room(new, each.room))
                 for each in old
@@ -141,7 +146,8 @@ class _Reopening:
 
     def _still_suitable_times(self, booking: Booking, seq: int, room: int, times: Times) -> Times:
         """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
-        old_requirements, now = booking.at(seq).requirements, booking.requirements
+        old_requirements = booking.at(seq).requirements
+        now = booking.requirements
         times &= unchanged_meetings(old_requirements.times, now.times)
         seats, calendar = self._rooms[room].seats, self._correction_builder.calendar
 
@@ -157,7 +163,8 @@ class _Reopening:
 
     def _recoverable_times(self, booking: Booking, seq: int, room: int, lost_times: Times) -> Times:
         """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""
-        hours, parts = booking.hours, self._correction_builder.parts_of(self._room_ids[room])
+        hours = booking.hours
+        parts = self._correction_builder.parts_of(self._room_ids[room])
         lifted_times = union(self._lifted_closures_by_seq[seq].get(part, NEVER) for part in parts)
         available_times = self._available_times(booking, room, lost_times)
         times = available_times & whole_meetings(hours, lifted_times)
@@ -170,7 +177,8 @@ class _Reopening:
         return (times - ended_today) | (available_times & (own_times - scope.times))
 
     def _available_times(self, booking: Booking, room: int, times: Times) -> Times:
-        hours, parts = booking.hours, self._correction_builder.parts_of(self._room_ids[room])
+        hours = booking.hours
+        parts = self._correction_builder.parts_of(self._room_ids[room])
         taken_times = union(self._unavailable_times_by_room.get(part, NEVER) for part in parts)
         blocked_times = times_within_term(self._correction_builder.calendar, taken_times, is_weekly(hours))
         return times - whole_meetings(hours, blocked_times)
@@ -184,7 +192,8 @@ def _exchange_exam_rooms(
     booking: Booking, former: Placements, current: Placements, returns: list[Move], times: Times
 ) -> list[Move]:
     """Return `returns` and the moves out of the newer rooms that they make unnecessary, or [] if nothing is gained."""
-    catalog, moves = booking.term.catalog, list(returns)
+    catalog = booking.term.catalog
+    moves = list(returns)
     old_rooms, rooms = ([each.room for each in side if each.times & times] for side in (former, current))
     lacked_seats = seats_in(catalog, rooms) < booking.headcount
     rooms += [move.to for move in returns if move.to is not None]

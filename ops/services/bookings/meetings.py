@@ -49,7 +49,8 @@ def plan_swap(
     history: RequestHistory, actor: Actor, meeting: MeetingChoice, attempt: Attempt, key: str
 ) -> CommandPlan[CorrectPlacements]:
     editor, role = _editor_and_role(history, actor, meeting, attempt)
-    booking, meetings = history.booking_by_number(meeting.number), meeting.select_in(editor)
+    booking = history.booking_by_number(meeting.number)
+    meetings = meeting.select_in(editor)
     swap = require_swap(find_swaps(history, actor, booking, meeting.room, meetings.scope.times), key)
     return CommandPlan(meetings.move(swap.room.id)._replace(changes=swap.changes), role)
 

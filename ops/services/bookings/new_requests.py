@@ -65,7 +65,8 @@ def validate_details(pairs: Iterable[tuple[str, str]]) -> NamedTexts:
     """Return details in their stored form, including those with an empty text. Raises ValueError."""
     details: dict[str, str] = {}
     for typed_name, typed_text in pairs:
-        name, text = clean_text(typed_name), clean_text(typed_text)
+        name = clean_text(typed_name)
+        text = clean_text(typed_text)
         if fault := find_name_error(name):
             raise ValueError(f"a detail's name {fault}")
         if text and (fault := find_name_error(text)):

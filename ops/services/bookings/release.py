@@ -70,7 +70,8 @@ def plan_release(
     term, state, seq = "", None, 0
     if checks_first_day:
         history = read_history()
-        (term, state), seq = current_booking(history, *key) or ("", None), history.seq
+        term, state = current_booking(history, *key) or ("", None)
+        seq = history.seq
     empty = attempt.empty_correction(release.term or term, logged_actor, seq)
     empty = empty._replace(read_seq=attempt.read_seq or 0)  # it is valid whatever has changed since
     command, problem = attempt.build(

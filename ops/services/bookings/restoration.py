@@ -24,7 +24,8 @@ def restore_in_former_room(
     faculty_id, transaction_id = editor.key
     bookings = history.bookings_with_id(transaction_id, faculty_id)
     booking = next(each for each in bookings if each.term.name == command.term)
-    times, catalog = editor.added_times(command), booking.term.catalog
+    times = editor.added_times(command)
+    catalog = booking.term.catalog
     rooms = _find_former_rooms(booking, times) if booking.room_count == 1 or booking.headcount else []
     is_as_usual = [placement.room for placement in booking.placements] == rooms
     if not rooms or is_as_usual or seats_in(catalog, rooms) < booking.headcount:
@@ -39,7 +40,8 @@ def restore_in_former_room(
 
 def _find_former_rooms(booking: Booking, times: Times) -> list[int]:
     """Return the last rooms of the meeting at `times`, unless later changes show that one no longer suits it."""
-    catalog, left_rooms = booking.term.catalog, set[int | None]()
+    catalog = booking.term.catalog
+    left_rooms = set[int | None]()
     for step in reversed(booking.timeline()):
         if rooms := [room for room, room_times, _ in step.before.placements if not times - room_times]:
             old, new = (rooms_suitable_for(catalog, each.requirements) for each in (step.before, booking))

@@ -77,7 +77,8 @@ def build_room_request(
     transaction_id: str,
 ) -> Reserve:
     """Return the message with which a requester asks for a room."""
-    faculty, labs = config.faculty_names()[faculty_id], int(room.kind == LAB)
+    faculty = config.faculty_names()[faculty_id]
+    labs = int(room.kind == LAB)
     return Reserve(
         transaction_id=transaction_id,
         faculty_id=faculty_id,

@@ -27,7 +27,8 @@ def moves_needed_in_other_terms(history: RequestHistory, command: CorrectPlaceme
     term = history.terms.get(command.term)
     if term is None or (calendar := term.calendar_at(history.seq)) is None:
         return []
-    catalog, scope = term.catalog_at(history.seq), correction_times(command, calendar)
+    catalog = term.catalog_at(history.seq)
+    scope = correction_times(command, calendar)
     closed_rooms = catalog.mask(position for position, room in enumerate(catalog.ids) if room in command.closes)
     days_by_use = defaultdict[tuple[str, str], list[date]](list)
     for use in uses_in_other_terms(history, term, history.seq):

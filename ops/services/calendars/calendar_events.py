@@ -102,7 +102,8 @@ def build_weekly_events(term: TermSections, section: CalendarSection, first: dat
     """
     calendar = term.calendar or _calendar_for_undated_term(first, last)
     if term.calendar is not None:
-        first, last = max(first, calendar.first), min(last, calendar.last)
+        first = max(first, calendar.first)
+        last = min(last, calendar.last)
     series: dict[TimeOfDay, _MeetingSeries] = {}
     versions = []
     for number, version in enumerate(section.versions):
@@ -206,8 +207,10 @@ def _series_events(
             else:
                 yield CalendarEvent(f"{series.uid}-{_format_compact_date(day)}", day, time, rooms)
     for (uid, rooms), days in dates.items():
-        start, end_date = min(days), last if is_open_ended else max(days)
-        weekdays, meeting_days = sorted({day.weekday() for day in days}), set(days)
+        start = min(days)
+        end_date = last if is_open_ended else max(days)
+        weekdays = sorted({day.weekday() for day in days})
+        meeting_days = set(days)
         days_between = (start + timedelta(offset) for offset in range((min(end_date, calendar.last) - start).days + 1))
         excluded_days = [day for day in days_between if day.weekday() in weekdays and day not in meeting_days]
         yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, end_date, excluded_days))

@@ -60,7 +60,8 @@ def render_weekly_calendar(term: TermSections, first: date, last: date) -> bytes
 
 
 def _render_icalendar(events: Iterable[bytes], name: str | None = None) -> bytes:
-    calendar, content = Calendar(), list(events)
+    calendar = Calendar()
+    content = list(events)
     calendar.add("version", "2.0")
     calendar.add("prodid", "-//Aulario//Aulario//EN")
     if name is not None:
@@ -77,7 +78,8 @@ def _render_icalendar(events: Iterable[bytes], name: str | None = None) -> bytes
 
 
 def _utc_timezone_component() -> Timezone:
-    zone, standard = Timezone(), TimezoneStandard()
+    zone = Timezone()
+    standard = TimezoneStandard()
     zone.add("tzid", "UTC")
     standard.add("dtstart", datetime.combine(date(1970, 1, 1), time()))
     standard.add("tzoffsetfrom", timedelta())

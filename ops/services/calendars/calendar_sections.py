@@ -173,7 +173,8 @@ def _build_calendar_section(booking: Booking) -> CalendarSection:
         # Calendars state times in UTC, so a new time zone revises the meetings of every version.
         return ChangeStamp(sequence + len(zone_seqs), max(changed_us, zone_changed_us))
 
-    versions, term_stamp = [], build_stamp(0, steps[0].ts_us)
+    versions = []
+    term_stamp = build_stamp(0, steps[0].ts_us)
     for sequence, step in enumerate(steps):
         if step.kind in ("TermDated", "TermRelisted"):
             term_stamp = build_stamp(sequence, step.ts_us)

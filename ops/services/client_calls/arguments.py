@@ -131,7 +131,8 @@ class WriteCall(msgspec.Struct, kw_only=True):
 
 def parse_arguments(call_type: type[_Call], arguments: Mapping[str, object]) -> _Call:
     """Convert a call's arguments. Raises InvalidInput."""
-    types, values = _argument_types(call_type), {}
+    types = _argument_types(call_type)
+    values = {}
     for name, value in arguments.items():
         if name in types:
             with parsing(name):

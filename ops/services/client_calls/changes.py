@@ -34,7 +34,8 @@ class CallFailed(OperationError):
     """The cluster refused a call or, if the kind is UNREACHABLE, did not decide it."""
 
     def __init__(self, answer: Res) -> None:
-        self.is_unknown, self.code = answer.status == UNKNOWN, answer.code or answer.status
+        self.is_unknown = answer.status == UNKNOWN
+        self.code = answer.code or answer.status
         is_temporary = self.is_unknown or (answer.status == commands.UNAVAILABLE and answer.code not in NOT_RETRIED)
         super().__init__(str(answer.reason or ""), UNREACHABLE if is_temporary else REFUSED)
 
@@ -53,7 +54,8 @@ def plan_release(
 ) -> CommandPlan[Release | CorrectPlacements]:
     require_name("reason", call.reason or "")
     part = release.BookingRelease(days=call.to_days())
-    key, attempt = (call.faculty, call.id), call.to_attempt(read_seq)
+    key = (call.faculty, call.id)
+    attempt = call.to_attempt(read_seq)
     return release.plan_release(read_history, actor, key, part, attempt, checks_first_day=False)
 
 

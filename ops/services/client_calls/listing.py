@@ -75,7 +75,8 @@ def _booking_fields(booking: Booking, allocation: Allocation) -> dict[str, Any]:
 def _meeting_fields(booking: Booking) -> list[dict[str, Any]]:
     if not (booking.hours and booking.confirmed_seq):
         return []
-    meetings, room_ids = [], booking.term.catalog_at(booking.seq).ids
+    meetings = []
+    room_ids = booking.term.catalog_at(booking.seq).ids
     for room, times, _ in booking.past_placements if booking.state == RELEASED else booking.placements:
         for meeting, start, end in _intervals(booking.dated_times(times - booking.dropped_times), display_zone()):
             accounts = instructors_of(booking.requirements, meeting, booking.calendar)

@@ -124,7 +124,8 @@ def write_rewritten_log(
 
     `seed` is the server's signing key.
     """
-    rewriter, effects = LogRewriter(orders), {}
+    rewriter = LogRewriter(orders)
+    effects = {}
     with open_log_readonly(data) as log, closing(LmdbLog.create(target, log.identity)) as new_log:
         for batches in read_chunks(log, progress, f"rewriting {data.name}"):
             new_batches = []

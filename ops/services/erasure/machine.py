@@ -161,7 +161,8 @@ def _prepare_new_log(
     config: ClusterConfig, data: Path, orders: dict[int, ErasureOrdered], progress: logs.Progress
 ) -> set[str]:
     """Write and check a server's rewritten log, and return the blanked texts. Each step frees its memory."""
-    target, call = data / _NEW_LOG, partial(call_in_child_process, data)
+    target = data / _NEW_LOG
+    call = partial(call_in_child_process, data)
     name = next(server.name for server in config.servers if server.data == data)
     seed = SigningKeys(config.keys, name).seed if config.security == CURVE else None
     result = call(partial(logs.write_rewritten_log, data, target, orders, seed, progress))

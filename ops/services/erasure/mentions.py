@@ -22,7 +22,8 @@ class Mentions:
     """The address and names of an order. Other addresses never match, even if they contain one of these."""
 
     def __init__(self, order_seq: int, order: ErasureOrdered) -> None:
-        self._order_seq, self.account = order_seq, order.account
+        self._order_seq = order_seq
+        self.account = order.account
         # Group 1 is the address. The longest name comes first, so that `Ana Ruiz` wins over `Ana`.
         names = [f"({_phrase_pattern(name)})" for name in sorted(order.names, key=len, reverse=True)]
         alternatives = [rf"({re.escape(order.account)})(?!-|\.\w)", _ANY_ADDRESS, *names]

@@ -19,7 +19,8 @@ from projections.rooms.domain.accounts import account_of
 def plan_erasures(directory: Directory, people: Mapping[str, Iterable[str]]) -> list[ErasureOrdered]:
     """Return the pending orders and the new ones, in the sequence in which they will apply. Raises OperationError."""
     by_seq = sorted(directory.pending_erasures.items(), key=itemgetter(1))
-    pending, new = {account: ErasureOrdered(account, tuple(names)) for account, (_, names) in by_seq}, []
+    pending = {account: ErasureOrdered(account, tuple(names)) for account, (_, names) in by_seq}
+    new = []
     for account, names in people.items():
         # A new order replaces the account's pending one, so it must have that one's names too.
         order = _build_order(account, [*names, *(pending[account].names if account in pending else ())])

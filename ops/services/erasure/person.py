@@ -43,8 +43,11 @@ class PersonEraser:
 
     def __init__(self, order_seq: int, order: ErasureOrdered, watch: Callable[[str], None]) -> None:
         self.own_texts: set[str] = set()
-        self._order_seq, self._account, self._watch = order_seq, order.account, watch
-        self._mentions, self._address = Mentions(order_seq, order), Mentions(order_seq, order._replace(names=()))
+        self._order_seq = order_seq
+        self._account = order.account
+        self._watch = watch
+        self._mentions = Mentions(order_seq, order)
+        self._address = Mentions(order_seq, order._replace(names=()))
         self._mentions_in_keys = Mentions(
             order_seq, ErasureOrdered(value_key(order.account), tuple(map(value_key, order.names)))
         )
@@ -64,7 +67,8 @@ class PersonEraser:
         """Rewrite a part of event `seq`, given the bookings that it names."""
         if isinstance(part, LogEntry) and part.type in DIRECTORY_TYPES:
             return self._rewrite_directory_event(seq, part)
-        requirements, number = requirements_in(part), bookings[0].number if bookings else 0
+        requirements = requirements_in(part)
+        number = bookings[0].number if bookings else 0
         if self._account in requirements.instructors:
             self._own_bookings.add(number)
         if names := dict(requirements.details).get("instructor"):
@@ -78,7 +82,9 @@ class PersonEraser:
 
     def _is_personal(self, entry: LogEntry, bookings: Sequence[Booking]) -> bool:
         """Return whether the person wrote an event as a lecturer, or gave its reason about a class of their own."""
-        author, stamp, record = attribution_of(entry), stamp_of(entry), record_of(entry)
+        author = attribution_of(entry)
+        stamp = stamp_of(entry)
+        record = record_of(entry)
         if author is None or not self._mentions.is_person(author.name) or author.import_id or author.undone_import_id:
             return False
         numbers = [booking.number for booking in bookings]
@@ -109,7 +115,8 @@ class PersonEraser:
 
     def _rewrite_instructor_names(self, text: str, accounts: Sequence[str], booking: Booking) -> str:
         """Erase the person from names that are separated by `;`, unless the accounts beside them show a namesake."""
-        names, earlier = text.split(";"), self._new_names.get((booking.number, short_digest(text)))
+        names = text.split(";")
+        earlier = self._new_names.get((booking.number, short_digest(text)))
         if self._mentions.redact(text) == text:
             return text
         # An earlier erasure of the person may have missed this spelling.
@@ -133,7 +140,9 @@ class PersonEraser:
         if field.key == "#instructor" and (number, text) in self._new_names:
             return short_digest(self._new_names[number, text])
         # A second digest, such as that of the instructors' periods, covers the first one's value too.
-        is_detail, digests, is_affected = field.key.startswith("#"), [], False
+        is_detail = field.key.startswith("#")
+        digests = []
+        is_affected = False
         for digest in text.split(" "):
             digests.append(self._new_digests.get((is_detail, digest), _ERASED_DIGEST if is_affected else digest))
             is_affected |= digests[-1] != digest
@@ -151,7 +160,8 @@ class PersonEraser:
     def _rewrite_directory_event(self, seq: int, entry: LogEntry) -> LogEntry:
         """Replace the mentions, and correct the fields for which that is not enough."""
         new_entry = rewrite_event(entry, partial(self._replace, 0, False))
-        old, new = record_of(entry), record_of(new_entry)
+        old = record_of(entry)
+        new = record_of(new_entry)
         if isinstance(old, ErasureOrdered):
             # Another person's order must remain as it is, so that it can still be carried out.
             own = ErasureOrdered(pseudonym_of(self._order_seq), (), seq == self._order_seq)

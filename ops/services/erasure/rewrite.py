@@ -32,7 +32,8 @@ class LogRewriter:
     """Pass every batch of a log to `rewrite`, in order. `history` is that of the original batches."""
 
     def __init__(self, orders: Mapping[int, ErasureOrdered]) -> None:
-        self.history, self.mentions = RequestHistory(), MentionIndex(orders)
+        self.history = RequestHistory()
+        self.mentions = MentionIndex(orders)
         self._orders_by_key = defaultdict[str, set[int]](set)
         self._erasers = {seq: PersonEraser(seq, order, partial(self._watch, seq)) for seq, order in orders.items()}
         self._prev_hash = GENESIS_HASH
@@ -65,7 +66,8 @@ class LogRewriter:
         return self._keep_mail_order(entry, new_entry) if entry.type == MailPositionSaved.__name__ else new_entry
 
     def _rewrite_part(self, seq: int, part: EventPart) -> EventPart:
-        order_seq, amended_id = 0, transaction_id_of(part.request_id) if isinstance(part, events.Amended) else ""
+        order_seq = 0
+        amended_id = transaction_id_of(part.request_id) if isinstance(part, events.Amended) else ""
         while True:  # an order changes the texts and digests that the next ones look for
             matching = set(self._orders_by_key.get(amended_id, ()))
             part = rewrite_part(part, partial(self._scan, matching))
@@ -96,7 +98,9 @@ class LogRewriter:
 
     def _keep_mail_order(self, entry: LogEntry, new_entry: LogEntry) -> LogEntry:
         """Recipients are served in sorted order, which a pseudonym would break, so the position stays behind."""
-        old, new, previous = record_of(entry), record_of(new_entry), self._mail_position
+        old = record_of(entry)
+        new = record_of(new_entry)
+        previous = self._mail_position
         assert isinstance(old, MailPositionSaved) and isinstance(new, MailPositionSaved)
         if new.recipient != old.recipient:
             new = new._replace(recipient=previous.recipient if previous and previous.first_seq == new.first_seq else "")

@@ -84,9 +84,14 @@ class BulkSubmission:
         answers: ImportAnswersSaved | None = None,
         file_sha256: str = "",
     ) -> None:
-        self.unsaved_answers, self._file_sha256 = answers, file_sha256
-        self.pauses_on_mismatch, self._operator_principal, self._on_progress = pauses_on_mismatch, operator, progress
-        self._term, self._sender, self._listed_requests = term, sender, requests
+        self.unsaved_answers = answers
+        self._file_sha256 = file_sha256
+        self.pauses_on_mismatch = pauses_on_mismatch
+        self._operator_principal = operator
+        self._on_progress = progress
+        self._term = term
+        self._sender = sender
+        self._listed_requests = requests
         self.import_id = ""
         """The id that the import's events share. It is empty until `start` has logged it."""
         self._attribution: Attribution | None = None
@@ -116,10 +121,8 @@ class BulkSubmission:
         self.adopt_preview(preview or ListPreview((), ImportOptions(), ()))
         if preview is None:
             self._effective_date = since
-            self._requests, self._request_batches = (
-                {request.transaction_id: request for request in requests},
-                [requests],
-            )
+            self._requests = {request.transaction_id: request for request in requests}
+            self._request_batches = [requests]
             self.total = len(requests)
 
     def adopt_preview(self, preview: ListPreview) -> None:
@@ -331,7 +334,8 @@ class BulkSubmission:
 
     def _replace(self, step: ReplacementStep, stops_on_signals: bool) -> bool:
         """Send a replacement, or reverse it if any of it is refused. After an interruption it can be sent again."""
-        accepted, releases = list[PreviewRow](), dict[SupersededAllocation, int]()
+        accepted = list[PreviewRow]()
+        releases = dict[SupersededAllocation, int]()
 
         def request(part: PreviewRow) -> bool:
             response = self._request_part(part.wish, stops_on_signals)
@@ -482,10 +486,8 @@ class BulkSubmission:
             return True
         self.results[response.transaction_id] = response
         self._on_progress(len(self.results))
-        request, previewed_result = (
-            self._requests[response.transaction_id],
-            self.previewed_results.get(response.transaction_id),
-        )
+        request = self._requests[response.transaction_id]
+        previewed_result = self.previewed_results.get(response.transaction_id)
         if response.status == ACCEPTED and were_hours_ignored(request.fit, response.fit):
             self.takes_whole_week = True
         is_new = response.transaction_id not in self._original_requests

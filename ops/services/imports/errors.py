@@ -10,7 +10,8 @@ class ImportRefused(OperationError):
 
     def __init__(self, message: str, code: str | None, field: str | None = None) -> None:
         super().__init__(message, REFUSED)
-        self.code, self.field = code, field
+        self.code = code
+        self.field = field
 
     def __reduce__(self) -> tuple[object, ...]:
         return type(self), (str(self), self.code, self.field)

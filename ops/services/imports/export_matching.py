@@ -111,7 +111,8 @@ def match_timetable(history: RequestHistory, term: str, rows: Sequence[ExportRow
     rows_by_section = defaultdict[tuple[str, ...], list[ExportRow]](list)
     for row in rows:
         rows_by_section[row.section].append(row)
-    matches, incomplete = dict[SourceRow, ExportMatch](), set[tuple[int, str]]()
+    matches = dict[SourceRow, ExportMatch]()
+    incomplete = set[tuple[int, str]]()
     for meeting in weekly_timetable(history, term, today=today()):
         values = timetable_row(history, meeting, get_translations(rows[0].language))
         namesakes = rows_by_section[meeting.faculty, meeting.program, meeting.group]

@@ -41,7 +41,9 @@ def find_exceeded_limit(
 
 
 def _find_exceeded_faculty_limit(requests: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
-    counts, allowed_programs, limit = Counter[int](), set[tuple[int, str]](), Quotas().programs_per_faculty_max
+    counts = Counter[int]()
+    allowed_programs = set[tuple[int, str]]()
+    limit = Quotas().programs_per_faculty_max
     for faculty_id, program in dict.fromkeys((request.faculty_id, request.program) for request in requests):
         counts[faculty_id] += 1
         if counts[faculty_id] <= limit:

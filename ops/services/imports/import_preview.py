@@ -73,7 +73,8 @@ def preview_import(
     result = preview.run(
         requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview, context
     )
-    now, rows = current_moment(), list(result.rows)
+    now = current_moment()
+    rows = list(result.rows)
     for index, row in enumerate(rows):
         if row.effects:
             rows[index] = row._replace(effects=tuple(with_altered_past(effect, now) for effect in row.effects))

@@ -96,8 +96,10 @@ class ImportReport:
         translate: Translations,
         submission: BulkSubmission | None = None,
     ) -> None:
-        self._parsed_file, self._preview = parsed_file, preview
-        self._translate, self._submission = translate, submission
+        self._parsed_file = parsed_file
+        self._preview = preview
+        self._translate = translate
+        self._submission = submission
         self._sections_of_classes = {
             request.transaction_id: members for members, request in parsed_file.combined_listings
         }
@@ -182,7 +184,8 @@ class ImportReport:
         return self._build_row_result(0, row := PreviewRow(request, Result("", PENDING), False, 0, ()), row)
 
     def _build_row_result(self, index: int, first: PreviewRow, latest: PreviewRow) -> RowResult:
-        request, result = latest.wish, self._current_result(latest)
+        request = latest.wish
+        result = self._current_result(latest)
         name = section_name(request.program, request.fit)
         former_rooms = list(dict.fromkeys(room for allocation in first.former for room in allocation.rooms))
         status, transaction_id, rooms = self._status_and_booking(latest, result, former_rooms)

@@ -31,7 +31,8 @@ class UndoStep(NamedTuple):
 
     def request(self, import_id: str, read_seq: int) -> RegistrarRequest:
         """Return the message. `read_seq` is the position at which the import's changes were read."""
-        command, attribution = self.command, Attribution(undone_import_id=import_id)
+        command = self.command
+        attribution = Attribution(undone_import_id=import_id)
         if isinstance(command, CorrectPlacements):
             if command.reason == ROW_MISSING:  # it repeats a dismissal, which must not mark the request as undone
                 return correction_request(command)
@@ -158,7 +159,9 @@ class _UndoAttempt:
     """Apply as many changes as possible to a dry run."""
 
     def __init__(self, dry_run: DryRun, term: str, actors: Mapping[int, str]) -> None:
-        self._dry_run, self._term, self._actors_by_faculty = dry_run, term, actors
+        self._dry_run = dry_run
+        self._term = term
+        self._actors_by_faculty = actors
         self._steps: list[UndoStep] = []
 
     def run(self, changes: Sequence[ImportChange]) -> UndoPlan:
@@ -178,7 +181,8 @@ class _UndoAttempt:
                         refused += self._try_reversing_changes(batch, actor)
             if len(refused) == len(pending):
                 refused = self._try_reversing_swaps(refused)
-            is_stuck, pending = len(refused) == len(pending), refused
+            is_stuck = len(refused) == len(pending)
+            pending = refused
             if is_stuck:
                 break
         return UndoPlan(self._steps, left_alone + pending)

@@ -170,7 +170,8 @@ class ListImport:
                 return
             options = options_for_remaining_rows(submission.preview.options, causes)
             if is_unattended and attempt == REPLANS_MAX:
-                options, submission.pauses_on_mismatch = options._replace(move=False), False
+                options = options._replace(move=False)
+                submission.pauses_on_mismatch = False
             if not self._adopt_new_plan(submission, options):
                 return
 

@@ -84,7 +84,9 @@ def find_own_export(
     def is_editable(booking: Booking) -> bool:
         return _fits_in_one_row(booking, by_section[_section_of(booking)], list_name)
 
-    export, edited_numbers, unchanged = OwnExport(), set[int](), list[tuple[ExportRow, Booking]]()
+    export = OwnExport()
+    edited_numbers = set[int]()
+    unchanged = list[tuple[ExportRow, Booking]]()
     for row in rows:
         match = matches.get(row.position)
         if row.cells.get("ended"):  # from --all; such a row requests nothing
@@ -146,8 +148,10 @@ def _skipped_row(row: ExportRow, reason: Diagnostic, bookings: Sequence[Booking]
     # The bookings' listed names keep them from being missing, even if the row has another name.
     keys = [(each.faculty_id, (each.origin and each.origin.name) or each.registered_names[0]) for each in bookings]
     _, program, group = row.section
-    seats, hours = row.cells.get("enrollment", ""), row.cells.get("hours", "")
-    reasons, faculty_id = [reason._replace(lines=(row.row.line,))], bookings[0].faculty_id if bookings else None
+    seats = row.cells.get("enrollment", "")
+    hours = row.cells.get("hours", "")
+    reasons = [reason._replace(lines=(row.row.line,))]
+    faculty_id = bookings[0].faculty_id if bookings else None
     # A child process returns the result, and a row's read-only mappings cannot be pickled.
     plain_row = row.row._replace(cell_types={}, displayed_texts={}, file_columns={})
     return SkippedRow(plain_row, program, group, seats, hours, reasons, faculty_id, keys)

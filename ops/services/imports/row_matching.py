@@ -51,7 +51,9 @@ class TermRequests:
 
     def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
         query = PlacementQuery(history, term)
-        self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
+        self.term = term
+        self.calendar = query.calendar
+        self.catalog = history.terms[term].catalog
         reader = ListReader.for_term(history, None, term, list_name=None)
         # Rows that name no faculty must also be divided as their bookings are.
         parts = {**reader.details.booked_parts}
@@ -61,7 +63,8 @@ class TermRequests:
         self.reader = reader._replace(details=reader.details._replace(booked_parts=parts, listed_bookings=listed))
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
         for booking in history.bookings(term):
-            requirements, section = booking.requirements, query.section(booking.number)
+            requirements = booking.requirements
+            section = query.section(booking.number)
             request = TermRequest(
                 number=booking.number,
                 faculty_id=booking.faculty_id,
@@ -112,7 +115,8 @@ class TermRequests:
         decides between requests that are equally similar.
         """
         matched: dict[str, TermRequest] = {}
-        matched_keys, ambiguous = set[tuple[str, int]](), set[str]()
+        matched_keys = set[tuple[str, int]]()
+        ambiguous = set[str]()
         pending_rows = [
             (row, _section_name_key(row), self._candidate_requests(row)) for row in map(self.with_stored_dates, rows)
         ]

@@ -68,7 +68,8 @@ def check_sections(
         require_faculty(config, sections.faculty)
     if not requestable_faculties(config, actor):
         raise Forbidden(f"{actor.name} does not act for the programs of any faculty (program:F/*)")
-    resolver, term = FacultyResolver(config.faculty_names()), sections.term
+    resolver = FacultyResolver(config.faculty_names())
+    term = sections.term
     numbers = (resolver.find_id(cell_text(faculty)) for faculty in {row.faculty for row in sections.rows})
     faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
     for faculty_id in sorted(faculty_ids):
@@ -117,7 +118,8 @@ def import_sections(
         log, config, get_actor(), term, parsed_file, options, sections.whole_term, check_permission=check_permission
     )
     preview, receipts = job.plan(), {}
-    job.actor, submission = get_actor(), None
+    job.actor = get_actor()
+    submission = None
     if sender is not None:
         check_permission(preview)
     if (limit := job.exceeded_limit) is not None:

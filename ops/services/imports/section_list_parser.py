@@ -178,9 +178,11 @@ def _parse_list(
                 problems[line - 1] = [note]
             elif note.code in WARNINGS or note.code == "merged_overlap":
                 notes[line - 1].append(str(note._replace(lines=())))
-    request_of, requests = dict[int, int](), []
+    request_of = dict[int, int]()
+    requests = []
     list_fields = frozenset(_fields_used_in_list(rows))
-    detail_notes, room_finder = Diagnostics(), RoomFinder(details.catalog)
+    detail_notes = Diagnostics()
+    room_finder = RoomFinder(details.catalog)
     for request in parsed_file.requests:
         own_rows = {
             source.line - 1: rows[source.line - 1] for source in parsed_file.source_rows[request.transaction_id]
@@ -197,7 +199,8 @@ def _parse_list(
             notes[line - 1].append(str(note._replace(lines=())))
     problems |= field_errors
     # The reader lists only the first row of a section that it excludes as a whole.
-    resolver, other_row = FacultyResolver(faculties), [Diagnostic("unclear_group")]
+    resolver = FacultyResolver(faculties)
+    other_row = [Diagnostic("unclear_group")]
     left_out = [
         SkippedRow(
             Row(index + 1, []),

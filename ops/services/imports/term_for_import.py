@@ -57,9 +57,11 @@ def term_details(
             stores_assignments=format_level >= SETTINGS_LEVEL,
             account_domains=university_domains(config),
         )
-    cross_listed, listed_bookings = set[str](), defaultdict[tuple[int, str], list[ListedBooking]](list)
+    cross_listed = set[str]()
+    listed_bookings = defaultdict[tuple[int, str], list[ListedBooking]](list)
     origins = defaultdict[tuple[int, str], list[tuple[Booking, Origin]]](list)
-    timed_programs, sections = set[tuple[int, str]](), set[tuple[int, str]]()
+    timed_programs = set[tuple[int, str]]()
+    sections = set[tuple[int, str]]()
     listed_sections = set[tuple[int, str]]()
     booked_lists = set() if list_name else _lists_without_origins(history, term)
     for booking, origin in _requests_for_row_matching(history, term).items():
@@ -87,7 +89,8 @@ def term_details(
             for section in zip(faculty_ids, names, strict=False):
                 listed_bookings[section].append(listed)
     parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
-    calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
+    calendar = history.terms[term].calendar_at(history.seq)
+    catalog = history.terms[term].catalog
     stores_accounts = history.directory.format_level >= POSITIONS_LEVEL
     stores_assignments = history.directory.format_level >= SETTINGS_LEVEL
     return TermDetails(
@@ -130,7 +133,8 @@ def _booked_part(booking: Booking, origin: Origin) -> BookedPart:
 
 def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[Booking, Origin | None]:
     """Return the requests that a row may stand for, with their origins. Those whose rows left the list are last."""
-    denials, origins = set(open_denials(history, term)), {}
+    denials = set(open_denials(history, term))
+    origins = {}
     for booking in sorted(history.bookings(term), key=lambda each: _release_or_dismissal_reason(each) == ROW_MISSING):
         may_return = _release_or_dismissal_reason(booking) not in (None, ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE)
         if booking.parameters.fit and (booking.state == CONFIRMED or booking.row in denials or may_return):
@@ -157,7 +161,8 @@ def inherit_denied_row_origin(
     The next import then finds the row's booking, and treats the differences as changes made by hand.
     """
     requirements: Requirements = request.fit or ANY
-    denial, origin = history.find_booking(number), None
+    denial = history.find_booking(number)
+    origin = None
     if denial is not None and denial.state == DENIED and denial.term.name == request.term:
         names = section_name(request.program, requirements.group), *requirements.also
         origin = _origin_of_unbooked_row(history, denial, (faculty_id, names))
@@ -169,7 +174,8 @@ def inherit_denied_row_origin(
 
 def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: tuple[object, ...]) -> Origin | None:
     """Return None if the denial is another section's, or if its row has left the list or has a booking by now."""
-    origin, attempts = None, set[int]()
+    origin = None
+    attempts = set[int]()
     # Later imports and attempts may have replaced the denial.
     for booking in history.bookings(denial.term.name, after=denial.number - 1):
         if (booking.faculty_id, booking.registered_names) != section:

@@ -83,7 +83,8 @@ def send_undo(
 
     `on_progress` gets the numbers of finished and of all steps.
     """
-    import_id, undo_sender = preview.imported.import_id, UndoSender(sender)
+    import_id = preview.imported.import_id
+    undo_sender = UndoSender(sender)
     # The log is read again, so as not to stop another import that began while the user was reading the preview.
     if stop := log.query(partial(_build_stop_request, actor=actor, imported=preview.imported, plan=preview.plan)):
         undo_sender.stop_import(*stop)

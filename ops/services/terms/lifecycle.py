@@ -42,7 +42,8 @@ def plan_current_term(
         return CommandPlan(CurrentTermChosen(term), role)
     if not is_known and (similar_term := find_similar_term(term, has_real_rooms)):
         raise OperationError(printable_text(similar_term_reason(term, similar_term)), REFUSED)
-    notes, values = [], {"term": printable_text(term)}
+    notes = []
+    values = {"term": printable_text(term)}
     if any(has_real_rooms.values()) and not has_real_rooms.get(term, config.catalog is not None):
         notes.append(Note("terms.needs_rooms", values))
     elif term not in has_real_rooms:  # a mistyped name would otherwise go unnoticed until a request had opened it

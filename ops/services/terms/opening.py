@@ -57,7 +57,8 @@ def find_source_term(history: RequestHistory) -> str:
 
 def preview_room_list(history: RequestHistory, rooms: TermRoomList, translate: Translations) -> RoomListEffects:
     losing = map(RequestQuery(history).lifecycle_of, requests_losing_rooms(history, *rooms))
-    changes, lines = preview_catalog(history, *rooms), {}
+    changes = preview_catalog(history, *rooms)
+    lines = {}
     if changes is not None:
         new_ids = {**changes.renamed, **changes.questions}  # the list is refused unless the user confirms them all
         lines = _describe_changes(history, rooms.term, rooms.catalog, new_ids, translate)
@@ -92,7 +93,8 @@ def _differences(old: Room, new: Room, translate: Translations) -> Iterator[str]
             "terms.parts": ", ".join(room.parts),
         }
 
-    before, empty = values(old), translate("imports.no_value")
+    before = values(old)
+    empty = translate("imports.no_value")
     for key, after in values(new).items():
         if after != before[key]:
             yield f"{translate(key)} {before[key] or empty} → {after or empty}"
@@ -110,7 +112,8 @@ def _unsuited_classes(
             remaining_times = when.times & when.calendar.days(today()) if when.calendar else when.times
             if name not in new.ids or not remaining_times:
                 continue
-            old_room, room = old.rooms[old.ids.index(old_id)], new.rooms[new.ids.index(name)]
+            old_room = old.rooms[old.ids.index(old_id)]
+            room = new.rooms[new.ids.index(name)]
             old_seats, seats = old_room.seats, room.seats
             old_rooms[old_room] = new_rooms[room] = remaining_times
             students = seats_during(section.fit, remaining_times, when.calendar)
@@ -145,7 +148,9 @@ def allocations_released_by(seq: int, history: RequestHistory) -> Sequence[Reque
 
     The releases directly precede the events that store the catalog and assign it to the term.
     """
-    log, requests, released_requests = EventLogReader(history), RequestQuery(history), []
+    log = EventLogReader(history)
+    requests = RequestQuery(history)
+    released_requests = []
     for event in map(log.event, range(seq - 1, 0, -1)):
         assert event is not None, "the log has no gaps"
         if event.type == "CatalogAdopted":

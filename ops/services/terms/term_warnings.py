@@ -16,7 +16,8 @@ def term_warnings(history: RequestHistory, name: str, translate: Translations) -
         return
     if term.catalog.is_sample and not all(other.catalog.is_sample for other in history.terms.values()):
         yield translate("terms.needs_rooms", term=name)
-    rules, calendar = history.rules(name), term.calendar_at(history.seq)
+    rules = history.rules(name)
+    calendar = term.calendar_at(history.seq)
     for unmatched_name in rules.unmatched_names(term.catalog) if rules else ():
         yield translate("term_rules.unmatched", term=name, name=unmatched_name)
     room_ids = {normalize_name(room.id) for room in term.catalog.current_rooms}

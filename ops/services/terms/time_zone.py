@@ -25,7 +25,8 @@ def list_zone_names() -> list[str]:
 
 def plan_time_zone(settings: LoggedSettings, actor: Actor, name: str) -> CommandPlan[TimeZoneChosen]:
     """Choose the zone with this IANA name, in any case. Raises InvalidInput or Forbidden."""
-    role, wanted = actor.operator_role(), name.strip().replace(" ", "_").lower()
+    role = actor.operator_role()
+    wanted = name.strip().replace(" ", "_").lower()
     if example := _CITY_OF_ABBREVIATION.get(wanted.upper()):
         raise InvalidInput("zone", "time_zone.fixed_offset", {"name": wanted.upper(), "example": example})
     zone = next((zone for zone in list_zone_names() if zone.lower() == wanted), None)

@@ -97,7 +97,8 @@ def parse_displayed_seq(form: FormData, follower: LogFollower) -> int:
 
     Raises HTTPException if the read model does not have that event.
     """
-    posted_seq, newest = str(form.get("visto", "")), follower.history.seq
+    posted_seq = str(form.get("visto", ""))
+    newest = follower.history.seq
     if not posted_seq:
         return newest
     if not (posted_seq.isdecimal() and len(posted_seq) <= len(str(newest)) and int(posted_seq) <= newest):
@@ -144,7 +145,8 @@ class CommandSender:
     """
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, wait_s: float = 0.0) -> None:
-        self._config, self._reply_timeout_s = config, wait_s
+        self._config = config
+        self._reply_timeout_s = wait_s
         self._follower = follower
         self._in_flight_commands: dict[Hashable, asyncio.Future[Any]] = {}
 

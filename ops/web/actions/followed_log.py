@@ -31,7 +31,9 @@ class FollowedLog:
     """An `ImportLog`. Create it on the event loop, which alone may read the history, and query it from a thread."""
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, workers: ForkedWorkerPool) -> None:
-        self._config, self._follower, self._workers = config, follower, workers
+        self._config = config
+        self._follower = follower
+        self._workers = workers
         self._loop = asyncio.get_running_loop()
 
     def query(self, read: Callable[[RequestHistory], _Result]) -> _Result:

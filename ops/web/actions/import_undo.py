@@ -20,7 +20,9 @@ class UndoJob:
     def __init__(
         self, config: ClusterConfig, follower: LogFollower, workers: ForkedWorkerPool, person: SignedInUser
     ) -> None:
-        self._config, self._follower, self._person = config, follower, person
+        self._config = config
+        self._follower = follower
+        self._person = person
         self._log = FollowedLog(config, follower, workers)
         self.sent_steps = self.total_steps = 0
 

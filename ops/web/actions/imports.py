@@ -100,7 +100,8 @@ class ImportJob(ListImport):
 
     def apply_file_choices(self) -> None:
         """Apply the user's choices to the file as it was read. Refresh the preview afterwards."""
-        choices, old_rows = self.file_choices, _row_keys(self.parsed_file)
+        choices = self.file_choices
+        old_rows = _row_keys(self.parsed_file)
         file = self.file_with_room_choice(choices)
         groups = file.combinable_groups(clashing=False) if choices.combines_sections else []
         if choices.combines_clashes:
@@ -122,7 +123,9 @@ class ImportJob(ListImport):
         """
         earlier_preview = None if self.submission is None else self.submission.preview
         self.actor, self.version = actor, self.version + 1
-        self.planning_progress, self.submission, self.error = PlanningProgress(), None, None
+        self.planning_progress = PlanningProgress()
+        self.submission = None
+        self.error = None
         self.mismatches, self.refusal, self.error_code, self.was_outdated = [], None, None, False
         self._preview_ready.clear()
         await run_in_threadpool(_preview_slots.acquire)

@@ -22,7 +22,8 @@ class UnknownFaculties:
     """The unknown faculties of an uploaded file. `error` says why the last attempt to add them failed."""
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, parsed_file: RequestImport) -> None:
-        self._config, self._follower = config, follower
+        self._config = config
+        self._follower = follower
         self._unknown_names = parsed_file.unknown_faculties
         self.offer = plan_new_faculties(config, list(follower.history.faculties), self._unknown_names)
         self.error: str | None = None

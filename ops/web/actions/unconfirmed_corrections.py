@@ -106,7 +106,8 @@ class CorrectionPreviews:
     """Preview corrections, and store them and their conflicts under keys that appear in URLs."""
 
     def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
-        self._config, self._history = config, follower.history
+        self._config = config
+        self._history = follower.history
         self.pending_corrections: Uploads[PendingCorrection] = Uploads()
         self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
 
@@ -126,7 +127,9 @@ class CorrectionPreviews:
 
     def reason_readers(self, pending: PendingCorrection) -> set[str]:
         """Return the lecturers who will be able to read the correction's reason."""
-        command, changes, readers = pending.command, self.changed_bookings(pending), set[str]()
+        command = pending.command
+        changes = self.changed_bookings(pending)
+        readers = set[str]()
         changes_closures = bool(command.closes or command.reopens or command.closures)
         for booking, effect in changes:
             readers |= lecturers_who_read_reason(
@@ -194,10 +197,8 @@ class CorrectionPreviews:
 
     def conflict_rows(self, request: Request) -> list[tuple[str, str, str]]:
         """Return the name, earlier state and current state of each section in the conflict that the URL names."""
-        translate, result = (
-            translations_for(request),
-            self._conflicts.get(request.query_params.get("cambios", "")) or (),
-        )
+        translate = translations_for(request)
+        result = self._conflicts.get(request.query_params.get("cambios", "")) or ()
         return [
             (
                 old_section.names[0],

@@ -44,7 +44,8 @@ class Dispatcher:
     """Serve a route table. Only the Authorization header identifies the caller."""
 
     def __init__(self, api: ApiContext, endpoints: Sequence[Endpoint]) -> None:
-        self._api, self._endpoints = api, endpoints
+        self._api = api
+        self._endpoints = endpoints
         # Door signs poll the same URLs all day. Handlers must not modify their parameters.
         self._cached_find_route = lru_cache(_CACHED_PATHS)(self._find_route)
         self._cached_parse_parameters = lru_cache(_CACHED_URLS)(self._parse_parameters)

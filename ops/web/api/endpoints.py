@@ -40,9 +40,14 @@ class Endpoint:
         allows_requesters: bool = False,
         allows_visitors: bool = False,
     ) -> None:
-        self.method, self.path, self.handler = method, path, handler
-        self.errors, self.media_types, self.is_public = errors, media_types, is_public
-        self.allows_requesters, self.allows_visitors = allows_requesters, allows_visitors
+        self.method = method
+        self.path = path
+        self.handler = handler
+        self.errors = errors
+        self.media_types = media_types
+        self.is_public = is_public
+        self.allows_requesters = allows_requesters
+        self.allows_visitors = allows_visitors
         hints = get_type_hints(handler)
         self.parameters: type[Input] | None = hints.get("parameters")
         body_types = get_args(hints.get("body")) or (hints.get("body"),)

@@ -36,7 +36,9 @@ class ApiContext:
     """The state of one web process that handlers share."""
 
     def __init__(self, config: ClusterConfig, directory: Path, follower: LogFollower) -> None:
-        self.config, self.directory, self.follower = config, directory, follower
+        self.config = config
+        self.directory = directory
+        self.follower = follower
         self.history = follower.history
         self.room_maps = RoomMapBuilder(follower, config)
         self.configured_rooms = configured_catalog(config).current_rooms

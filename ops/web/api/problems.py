@@ -67,7 +67,8 @@ def input_error(error: InvalidInput, prefix: str = "") -> ApiError:
     def name_field(field: str) -> str:
         return prefix + _API_NAMES.get(field, field)
 
-    detail, field = error.describe(name_field), name_field(error.field)
+    detail = error.describe(name_field)
+    field = name_field(error.field)
     if isinstance(error, NotFound):
         return ApiError(404, detail, field=field)
     return ApiError(422, detail, code="BAD_FIELD", field=field)

@@ -101,7 +101,8 @@ async def _check_events(_call: Call, arguments: _Arguments) -> None:
 
 
 async def _bookings(call: Call, arguments: _Arguments) -> Response:
-    history, filters = call.api.history, parse_arguments(BookingsCall, arguments)
+    history = call.api.history
+    filters = parse_arguments(BookingsCall, arguments)
     if filters.at is not None:
         raise invalid_argument("at", "past states need a log on this machine; use open_log with a backup")
     listing.check_filters(history, filters)
@@ -115,7 +116,8 @@ async def _meetings(call: Call, arguments: _Arguments) -> object:
 
 
 async def _book(call: Call, arguments: _Arguments) -> object:
-    api, write = call.api, _parse_write(call, arguments)
+    api = call.api
+    write = _parse_write(call, arguments)
     request = plan_booking(lambda: api.history, api.config, call.person.actor, write.to_booking()).command
     if awaits_answer(api, write.faculty, write.id):  # booking it accepts the hold
         call.require_principal(principals.faculty(write.faculty))
@@ -125,7 +127,8 @@ async def _book(call: Call, arguments: _Arguments) -> object:
 
 
 async def _hold(call: Call, arguments: _Arguments) -> object:
-    api, write = call.api, _parse_write(call, arguments)
+    api = call.api
+    write = _parse_write(call, arguments)
     reserve = plan_hold(lambda: api.history, api.config, call.person.actor, write.to_booking()).command
     answer = await api.commands.decide(write.faculty, reserve, _recorder(call, write, "had rooms held"), call.person)
     return changes.result_fields(write, answer or _raise_unanswered())
@@ -147,7 +150,8 @@ async def _plan(call: Call, arguments: _Arguments, *, planner: Literal["plan_cha
 
 async def _send_change(call: Call, arguments: _Arguments) -> object:
     """Plan a change again and send it with its first position, so that it cannot apply to a newer booking."""
-    api, first_plan = call.api, parse_arguments(_SendChangeCall, arguments).plan
+    api = call.api
+    first_plan = parse_arguments(_SendChangeCall, arguments).plan
     write = _parse_write(call, first_plan.arguments | {"is_retry": True})
     plan = _PLANNERS[first_plan.planner](lambda: api.history, call.person.actor, write, first_plan.read_seq)
     is_overtaken = isinstance(plan.command, Release) and not first_plan.releases_booking
@@ -155,7 +159,8 @@ async def _send_change(call: Call, arguments: _Arguments) -> object:
         term = find_booking(api.history, (write.faculty, write.id)).term.name
         plan = replace(plan, command=write.to_attempt().empty_correction(term, plan.role, api.history.seq))
     act = "released rooms" if first_plan.planner == "plan_release" else "corrected a term"
-    record, request = _recorder(call, write, act, reason=plan.command.reason), command_to_request(plan.command)
+    record = _recorder(call, write, act, reason=plan.command.reason)
+    request = command_to_request(plan.command)
     reply = await api.commands.send_admin_command(plan.role, request, record, call.person)
     answer = reply or _raise_unanswered()
     fields = changes.result_fields(write, answer)

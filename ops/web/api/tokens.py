@@ -28,7 +28,8 @@ class TokenRefused(Exception):
 
     def __init__(self, key: str, **values: object) -> None:
         super().__init__(key)
-        self.key, self.values = key, values
+        self.key = key
+        self.values = values
 
 
 class NewToken(NamedTuple):

@@ -94,7 +94,8 @@ def build_routes(page: Page, timetable_path: str | None = None) -> Sequence[Page
 
     async def sign_out(request: Request) -> Response:
         sessions: UserSessions = request.state.sessions
-        cookie, is_shared = request.cookies.get(cookie_name(request), ""), True
+        cookie = request.cookies.get(cookie_name(request), "")
+        is_shared = True
         if (person := sessions.user_for_cookie(cookie)) is not None:
             with suppress(GrantRefused):  # the session has ended already
                 is_shared = await run_in_threadpool(sessions.sign_out, person, cookie)

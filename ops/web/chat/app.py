@@ -75,7 +75,8 @@ def build_app(chat_state: SharedChatState) -> WebApp:
         return render_template(request, "chat/chat.html", person=None, who=principal, has_session=has_session)
 
     async def sign_in(request: Request) -> Response:
-        name, code = request.path_params["name"], str((await read_form(request)).get("code", ""))
+        name = request.path_params["name"]
+        code = str((await read_form(request)).get("code", ""))
         generation = _session_generation(request)
         cookie = None if generation is None else await run_in_threadpool(people.sign_in, name, code, generation)
         if cookie is None:

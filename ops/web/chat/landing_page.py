@@ -73,8 +73,10 @@ def build_routes(people: ChatUserSessions) -> Sequence[PageRoute]:
         return render_template(request, "chat/people.html", own=identities, is_operator=False, page_path=chat_page_path)
 
     async def create_links(request: Request) -> Response:
-        form, translate = await read_form(request), translations_for(request)
-        query, selected_name = str(form.get("q", "")), str(form.get("persona", ""))
+        form = await read_form(request)
+        translate = translations_for(request)
+        query = str(form.get("q", ""))
+        selected_name = str(form.get("persona", ""))
         selected_people = [
             person for person in await run_in_threadpool(search_people, query) if selected_name in ("", str(person))
         ]

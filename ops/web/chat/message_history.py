@@ -25,7 +25,8 @@ class MessageHistoryReader:
     """Read stored chat messages. One instance is shared by all pages."""
 
     def __init__(self, config: ClusterConfig, sockets: Sockets) -> None:
-        self._config, self._sockets = config, sockets
+        self._config = config
+        self._sockets = sockets
         self._rpc_client: RpcClient | None = None
         self._first_number_by_group: dict[str, int] = {}
         """Message number from which to read each group's history. It is cached because stores can only be read forward.
@@ -57,7 +58,8 @@ class MessageHistoryReader:
 
     async def _try_read_messages(self, group: str, numbers: Collection[int]) -> list[MessageRecord]:
         """Make one attempt to read a group's messages from the stores. Raises RequestFailed or KeysError."""
-        storage, last = self._get_storage_client(), max(numbers)
+        storage = self._get_storage_client()
+        last = max(numbers)
         messages: list[MessageRecord] = []
         after_number: int | None = min(numbers) - 1
         while after_number is not None and after_number < last:

@@ -57,7 +57,9 @@ class ProgramScheduleCache:
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
-        self._history, self._map_builder, self._configured_programs = follower.history, map_builder, frozenset(programs)
+        self._history = follower.history
+        self._map_builder = map_builder
+        self._configured_programs = frozenset(programs)
         self._meetings_by_program: Mapping[str, Sequence[tuple[str, Meeting]]] = {}
         """The terms and weekly meetings of each program."""
         self._terms_by_day: Sequence[Sequence[str]] = ()
@@ -91,7 +93,8 @@ class ProgramScheduleCache:
 
     def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
         """Return None if a meeting is not in this room the next time that its hour comes."""
-        dated_times, (today, minute) = meeting_dates(self._history, meeting), self._current_date_and_minute
+        dated_times = meeting_dates(self._history, meeting)
+        today, minute = self._current_date_and_minute
         days_ahead = _days_until_meeting(meeting, today, minute)
         if term not in self._terms_by_day[days_ahead or 0]:
             return None
@@ -102,7 +105,8 @@ class ProgramScheduleCache:
 
     def _refresh_if_stale(self) -> None:
         moment = time_zone.now()
-        today, minute = moment.date(), 60 * moment.hour + moment.minute
+        today = moment.date()
+        minute = 60 * moment.hour + moment.minute
         now = today, minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries
         is_new_day = today != self._current_date_and_minute[0]
         if now != self._current_date_and_minute:
@@ -115,7 +119,8 @@ class ProgramScheduleCache:
             self._next_refresh_s = now_s + SHARE * (time.monotonic() - now_s)
 
     def _read_meetings(self, today: date) -> None:
-        history, by_program = self._history, defaultdict(list)
+        history = self._history
+        by_program = defaultdict(list)
         self._last_read_seq = history.seq
         self._terms_by_day = [
             self._map_builder.terms_for_date(today + timedelta(days_ahead)) for days_ahead in range(len(DAYS) + 1)

@@ -61,7 +61,9 @@ class RoomAnnouncer:
     """Background task that posts chat announcements for the log events that `follower` reads."""
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, location: ChatLocation) -> None:
-        self._follower, self._map_builder, self._chat_location = follower, map_builder, location
+        self._follower = follower
+        self._map_builder = map_builder
+        self._chat_location = location
         self._last_announced_seq_file: Path = web_directory(location.rooms_directory) / "announced"
         self._task: asyncio.Task[None]
         self._started_us = 0
@@ -180,10 +182,13 @@ class RoomAnnouncer:
         [step] = self._follower.history.steps_at(event.seq)
         if not _is_announced(self._follower.history, step.after):
             return {}
-        booking, schedule, term = step.after, schedule_of_booking(step.after), step.after.term.name
+        booking = step.after
+        schedule = schedule_of_booking(step.after)
+        term = step.after.term.name
         rooms = self._format_room_names(term, [placement.room for placement in schedule.placements])
         key, day = request_event_key(booking, translate)
-        name, times = _section_name_with_title(booking), booked_times_in_words(schedule.when, translate)
+        name = _section_name_with_title(booking)
+        times = booked_times_in_words(schedule.when, translate)
         line = translate(f"chat.told.{key}", program=name, rooms=rooms, when=times, day=day)
         return {booking.program: self._compose_announcement(term, [line], translate)}
 
@@ -218,16 +223,16 @@ class RoomAnnouncer:
         self, term: str, sections: str, room: str, destination: str | None, dates: str, translate: Translations
     ) -> str:
         key = "given_back" if destination is None else "moved" if room else "placed"
-        old, new = (
-            self._format_room_names(term, [room]),
-            self._format_room_names(term, [destination] if destination else []),
-        )
+        old = self._format_room_names(term, [room])
+        new = self._format_room_names(term, [destination] if destination else [])
         line = translate(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
     def _describe_new_times(self, booking: Booking, revision: Revision, translate: Translations) -> Iterator[str]:
         """Yield a section's new weekly times or, if only some dates changed, its cancelled and added meetings."""
-        section, schedule, term = _section_name_with_title(booking), revision.result, booking.term.name
+        section = _section_name_with_title(booking)
+        schedule = revision.result
+        term = booking.term.name
         before, after = revision.before, revision.after
         if schedule.when.calendar is None or not (before.hours and after.hours and (before.schedule or after.schedule)):
             rooms = self._format_room_names(term, [room for room, _ in schedule.placements]) or translate(

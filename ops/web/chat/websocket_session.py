@@ -75,7 +75,10 @@ class WebSocketSession:
     ) -> None:
         """Create the chat client that suits the person's role: user, censor or advertiser. Raises KeysError."""
         self._message_reader = message_reader
-        self._websocket, self._principal, self._chat_state, self._translate = websocket, principal, shared, translate
+        self._websocket = websocket
+        self._principal = principal
+        self._chat_state = shared
+        self._translate = translate
         self._outgoing_frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
         self._request_tasks: set[asyncio.Task[None]] = set()
         self._displayed_group = ""
@@ -244,7 +247,9 @@ class WebSocketSession:
 
     async def _execute_request(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
         """Execute a request from the page and return the fields of its reply. Raises RequestFailed."""
-        group, text, displayed = str(fields.get("group", "")), str(fields.get("text", "")), fields.get("shown")
+        group = str(fields.get("group", ""))
+        text = str(fields.get("text", ""))
+        displayed = fields.get("shown")
         match self._chat_client, fields.get("do"):
             case _, "enter":
                 return await self._log_in(displayed)

@@ -96,7 +96,8 @@ class HistoryUpdate(NamedTuple):
 
 def _load_newest_snapshot(config: ClusterConfig) -> RequestHistory:
     """Load the read model from the newest local snapshot, if any. It is checked against the logs when they are read."""
-    newest, snapshot = RequestHistory(), None
+    newest = RequestHistory()
+    snapshot = None
     for server in config.servers:
         with suppress(SnapshotUnusable):
             candidate = SnapshotFiles(server.data, ()).read(newest)
@@ -115,7 +116,8 @@ class LogFollower:
     """
 
     def __init__(self, config: ClusterConfig, interface_name: str | None = None) -> None:
-        self._config, self._servers = config, config.servers
+        self._config = config
+        self._servers = config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
         self.positions = PositionTracker(config, self.primary, self._catch_up_to)
         """Started once the log has been read, from POSITIONS_LEVEL on and never with NATS."""

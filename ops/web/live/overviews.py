@@ -30,7 +30,8 @@ class OverviewCache:
 
     def __init__(self, history: RequestHistory, config: ClusterConfig) -> None:
         self._history = history
-        self._catalog, self._calendars = configured_catalog(config), configured_calendars(config)
+        self._catalog = configured_catalog(config)
+        self._calendars = configured_calendars(config)
         self._cached_seq = history.seq
         self._cached_frame_cursor: str | None = None
         self._cached_overview = lru_cache(CACHED)(self._compute_overview)

@@ -35,7 +35,9 @@ class PositionTracker:
     def __init__(
         self, config: ClusterConfig, primary: PrimaryLink, catch_up: Callable[[Receipt, float], Awaitable[bool]]
     ) -> None:
-        self._config, self._primary, self._catch_up = config, primary, catch_up
+        self._config = config
+        self._primary = primary
+        self._catch_up = catch_up
         self._task: asyncio.Task[None] | None = None
         self._is_wanted = asyncio.Event()
         self._next_result: asyncio.Future[bool] | None = None
@@ -83,7 +85,8 @@ class PositionTracker:
         while True:
             result, self._next_result = self._next_result, None
             self._is_wanted.clear()
-            asked_at, started_s = read_clock(), time.monotonic()
+            asked_at = read_clock()
+            started_s = time.monotonic()
             self.failure = await self._ask_and_catch_up(started_s + self._config.timing.position_wait_s)
             if self.failure is None:
                 self.confirmed_at = asked_at

@@ -72,10 +72,12 @@ class PrimaryLink:
 
     def start_timing(self) -> Callable[[], None]:
         """Return a function to call when a request stops waiting. It records the wait if the primary has changed."""
-        before, began_us = self._newest_primary(), read_clock().boot_us
+        before = self._newest_primary()
+        began_us = read_clock().boot_us
 
         def stop_timing() -> None:
-            after, ended_us = self._newest_primary(), read_clock().boot_us
+            after = self._newest_primary()
+            ended_us = read_clock().boot_us
             if before is not None and after is not None and after.node != before.node:
                 self.failover_waits.observe(after.epoch, ended_us - began_us, ended_us)
 

@@ -31,7 +31,8 @@ def staff_addresses(
         if grant.kind == LINK and not grant.is_expired(now_us) and (account := account_of(grant.name)):
             roles_by_name.setdefault(account, set()).update(grant.principals)
 
-    coordinators, operators = set(), set()
+    coordinators = set()
+    operators = set()
     for name, roles in roles_by_name.items():
         address = address_of_person(name, domain)
         if address is None or directory.person(address).is_blocked:

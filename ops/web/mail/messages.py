@@ -28,7 +28,8 @@ def draft_messages(
     configured_people: Mapping[str, Iterable[str]] | None = None,
 ) -> dict[str, Draft]:
     """Return the messages about a range of events, by recipient in sorted order."""
-    writer, drafts = _MessageWriter(history, config, last_seq), dict[str, Draft]()
+    writer = _MessageWriter(history, config, last_seq)
+    drafts = dict[str, Draft]()
     for recipient, own_notices in notices.find_notices(history, first_seq, last_seq).items():
         if recipient.startswith(FACULTY_PREFIX):
             drafts.update(writer.draft_for_faculty(recipient, own_notices, configured_people or {}))
@@ -39,8 +40,11 @@ def draft_messages(
 
 class _MessageWriter:
     def __init__(self, history: RequestHistory, config: MailConfig, last_seq: int) -> None:
-        self._history, self._config, self._translate = history, config, get_translations(config.language)
-        self._now, self._now_us = history.moment(last_seq), history.ts_us(last_seq)
+        self._history = history
+        self._config = config
+        self._translate = get_translations(config.language)
+        self._now = history.moment(last_seq)
+        self._now_us = history.ts_us(last_seq)
 
     def draft_for_person(self, name: str, own_notices: list[Notice]) -> Draft | None:
         requested = [notice for notice in own_notices if notice.change.after.owner == name]
@@ -57,7 +61,8 @@ class _MessageWriter:
         self, recipient: str, own_notices: list[Notice], configured_people: Mapping[str, Iterable[str]]
     ) -> Iterator[tuple[str, Draft]]:
         """Yield the message to a faculty's mailbox. Without one, its staff get what lecturers request or cancel."""
-        faculty_id, config = int(recipient.removeprefix(FACULTY_PREFIX)), self._config
+        faculty_id = int(recipient.removeprefix(FACULTY_PREFIX))
+        config = self._config
         faculty, path = self._history.faculties[faculty_id], f"/solicitudes?facultad={faculty_id}"
         if mailbox := config.faculties.get(faculty_id):
             footer = self._translate("mail.for_faculty", faculty=faculty)

@@ -171,7 +171,8 @@ def _meetings_outside(groups: Sequence[Meetings], times: Times) -> list[Meetings
 
 def _closed_rooms(booking: Booking, effect: BookingEffect) -> list[str]:
     """Return the rooms that a booking leaves at times when they are closed."""
-    closures, catalog = booking.term.closures_at(booking.seq), booking.term.catalog_at(booking.seq)
+    closures = booking.term.closures_at(booking.seq)
+    catalog = booking.term.catalog_at(booking.seq)
     closed = set()
     for room, _, when in effect.moved:
         if room is not None and room in catalog.ids:

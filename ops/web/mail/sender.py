@@ -75,7 +75,9 @@ class MailSender:
     """The settings of the current attempt. An edit applies from the next one."""
 
     def __init__(self, config: ClusterConfig, directory: Path, follower: LogFollower) -> None:
-        self._config, self._follower, self._history = config, follower, follower.history
+        self._config = config
+        self._follower = follower
+        self._history = follower.history
         self._name = follower.primary.name
         self._lock_directory = run_directory(directory) / f"mail-{self._name}"
         self._workers = ForkedWorkerPool()
@@ -109,7 +111,8 @@ class MailSender:
             return 0.0
         if queued := self._queue.messages:
             return time.time() - queued[0].created_s
-        position, next_range = self._saved_position(), self._next_range
+        position = self._saved_position()
+        next_range = self._next_range
         if position is not None and not position.is_finished:
             return self._age_s(position.first_seq)
         if position is None or next_range is None or next_range[0] <= position.last_seq:

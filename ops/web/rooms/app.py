@@ -48,11 +48,9 @@ from ops.web.views.room_map import RoomMapBuilder, publish_history_update
 
 def build_app(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
     """Build the rooms pages for the cluster in `directory`. They follow its logs for as long as they are served."""
-    map_builder, verifier, commands = (
-        RoomMapBuilder(follower, config),
-        LogVerifier(config),
-        CommandSender(config, follower),
-    )
+    map_builder = RoomMapBuilder(follower, config)
+    verifier = LogVerifier(config)
+    commands = CommandSender(config, follower)
     uploads: Uploads[ImportJob] = Uploads()
     previews = CorrectionPreviews(config, follower)
     answer_results: answers.ResultStore = Uploads(answers.RESULTS_KEPT)

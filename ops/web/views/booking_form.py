@@ -75,8 +75,11 @@ class BookingForm:
         translate: Translations,
     ) -> None:
         assert availability.calendar is not None
-        self._form_values, self._faculty_id, self._translate = values, faculty_id, translate
-        self._availability, self.calendar = availability, availability.calendar
+        self._form_values = values
+        self._faculty_id = faculty_id
+        self._translate = translate
+        self._availability = availability
+        self.calendar = availability.calendar
         self.limits = limits
         self.errors: dict[str, str] = {}
         is_spread = bool(values["aulas"]) and not limits.is_for_requester
@@ -89,7 +92,9 @@ class BookingForm:
         self.meetings: Sequence[Occurrence] = ()
         self.free_rooms: Sequence[Room] = ()
         self.excluded_rooms: Sequence[Room] = ()
-        self._requirements, self._fields, self._days = Requirements(), BookingFields(), DayRange()
+        self._requirements = Requirements()
+        self._fields = BookingFields()
+        self._days = DayRange()
         self._is_in_break = False
         self._days_skipped_for_breaks: list[date] = []
         self._validate_text_fields()
@@ -143,7 +148,8 @@ class BookingForm:
 
     def to_booking(self, term: str) -> NewBooking:
         """Return the booking of the chosen rooms. The form must have no errors."""
-        values, title = self._form_values, clean_text(self._form_values["titulo"])
+        values = self._form_values
+        title = clean_text(self._form_values["titulo"])
         details = {"title": title, "contact": values["contacto"]}
         if self.limits.is_for_requester:
             details = {"note": values["nota"]}
@@ -190,7 +196,8 @@ class BookingForm:
 
     def date_notes(self) -> list[str]:
         """Return what the user may have overlooked about the dates."""
-        translate, notes = self._translate, list[str]()
+        translate = self._translate
+        notes = list[str]()
         if not self.meetings:
             return notes
         first_day = self.meetings[0].day

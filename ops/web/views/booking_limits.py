@@ -83,7 +83,8 @@ class BookingLimits(NamedTuple):
             return [(0, DAY_MINUTES)]
         midnight, times = weekday * SLOTS_A_DAY, []
         for start_slot, end_slot in meetings(self.rules.hours):
-            start, end = max(start_slot - midnight, 0), min(end_slot - midnight, SLOTS_A_DAY)
+            start = max(start_slot - midnight, 0)
+            end = min(end_slot - midnight, SLOTS_A_DAY)
             if start < end:
                 times.append((start * SLOT_MINUTES, end * SLOT_MINUTES))
         return times

@@ -27,7 +27,8 @@ from projections.rooms.queries.request_schedules import Schedule, room_ids_of, s
 
 def booking_page_context(request: Request, follower: LogFollower, booking: Booking) -> dict[str, Any]:
     """Return the values of the template booking_page.html."""
-    translate, room_ids = translations_for(request), room_ids_of(booking, today())
+    translate = translations_for(request)
+    room_ids = room_ids_of(booking, today())
     selected = selected_meeting(request, follower, booking)
     named_meeting = selected if request.url.path == MEETING_PATH else None
     schedule = schedule_of(follower.history, booking.number, today=today())

@@ -46,7 +46,8 @@ class FoundClass(NamedTuple):
 
 def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -> tuple[list[FoundClass], int]:
     """Return the best matches, those that meet soonest first, and the number of further ones."""
-    wanted, audience = search_key(text), context.builder.audience
+    wanted = search_key(text)
+    audience = context.builder.audience
     bookings = []
     for term in _searched_terms(history, context):
         matches = history.search(
@@ -77,7 +78,8 @@ def _searched_terms(history: RequestHistory, context: ScheduleContext) -> list[s
     """Return the page's term, and the other open ones that are running or have yet to begin."""
     terms = [context.schedule.term]
     for name, term in history.terms.items():
-        calendar, rules = term.calendar_at(history.seq), history.rules(name)
+        calendar = term.calendar_at(history.seq)
+        rules = history.rules(name)
         is_hidden = context.builder.audience.is_public and rules is not None and rules.is_being_prepared
         is_current = term.closed_seq is None and calendar is not None and calendar.last >= context.today
         if is_current and not is_hidden and name not in terms and context.schedule.calendar is not None:
@@ -117,7 +119,8 @@ def _is_own(booking: Booking, audience: Audience) -> bool:
 
 
 def _describe_class(context: ScheduleContext, booking: Booking) -> FoundClass:
-    translate, times = context.builder.translate, booking.dated_times(Times.of(booking.hours))
+    translate = context.builder.translate
+    times = booking.dated_times(Times.of(booking.hours))
     has_dates = booking.state != DENIED and booking.calendar is not None and bool(booking.hours)
     lines_by_day = _next_meetings(context, booking) if has_dates else {}
     day = min(lines_by_day, default=None)

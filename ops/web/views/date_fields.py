@@ -21,7 +21,8 @@ class InvalidField(Exception):
 
     def __init__(self, name: str, message: str) -> None:
         super().__init__(name, message)
-        self.name, self.message = name, message
+        self.name = name
+        self.message = message
 
 
 def parse_date_or_none(text: str) -> date | None:
@@ -52,7 +53,8 @@ def parse_date_in_term(name: str, text: str, calendar: TermCalendar, translate: 
 
 def parse_time_range(start_text: str, end_text: str, translate: Translations) -> tuple[int, int]:
     """Parse the fields `desde` and `hasta` to minutes since midnight. Raises InvalidField."""
-    start, end = parse_minutes_or_none(start_text), parse_minutes_or_none(end_text)
+    start = parse_minutes_or_none(start_text)
+    end = parse_minutes_or_none(end_text)
     if start is None or start % SLOT_MINUTES:
         raise InvalidField("desde", translate("book.wrong.time"))
     if end is None or end % SLOT_MINUTES:

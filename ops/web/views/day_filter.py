@@ -53,7 +53,8 @@ def day_filter(params: QueryParams, translate: Translations, now: datetime) -> D
     errors: dict[str, str] = {}
     seats = params.get("puestos", "").strip()
     if seats and not re.fullmatch("[0-9]{1,5}", seats):
-        errors["puestos"], seats = translate("schedule.errors.seats"), ""
+        errors["puestos"] = translate("schedule.errors.seats")
+        seats = ""
     is_for_now = params.get("desde") == NOW
     return DayFilter(
         text=" ".join((params.get("q") or params.get("aula", "")).split()),

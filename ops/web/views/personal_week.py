@@ -93,7 +93,8 @@ class PersonalWeek:
         return missing
 
     def _build_entry(self, booking: Booking, meeting: Occurrence) -> WeekEntry:
-        rooms, note = _room_ids(booking, meeting), ""
+        rooms = _room_ids(booking, meeting)
+        note = ""
         if booking.is_pending_request:
             note = self._translate("my_requests.states.held")
         elif rooms and (former_rooms := self._former_rooms(booking, meeting, rooms)):
@@ -116,7 +117,8 @@ class PersonalWeek:
         """Return a note for each meeting that was cancelled or moved to another time."""
         if booking.state != CONFIRMED or booking.calendar is None or not booking.requirements.hours:
             return {}
-        series, translate = Series.of(booking.requirements, booking.calendar), self._translate
+        series = Series.of(booking.requirements, booking.calendar)
+        translate = self._translate
         cancelled = filter(booking.is_own, series.cancelled_meetings)
         notes = dict.fromkeys(cancelled, translate("my_requests.states.released"))
         for actual, original in series.moved_meetings.items():
@@ -128,7 +130,8 @@ class PersonalWeek:
 def _meetings_by_booking(history: RequestHistory, account: str, since: date) -> dict[PersonalBooking, list[Occurrence]]:
     """Return a person's classes and requests in the terms that had not ended by `since`, with their meetings."""
     current = [each for each in personal_bookings(history, account) if not each.calendar or each.calendar.last >= since]
-    scheduled, meetings = {each.row: each for each in scheduled_among(history, current)}, {}
+    scheduled = {each.row: each for each in scheduled_among(history, current)}
+    meetings = {}
     for booking in (scheduled.get(each.row, each) for each in current):
         if booking.row in scheduled or booking.is_pending_request or (booking.owner and booking.confirmed_seq):
             meetings[booking] = booking.own_meetings()

@@ -50,7 +50,8 @@ class RequestRoomRow(NamedTuple):
 
 def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_all: bool) -> list[RequestMeetingRow]:
     """Return a booking's meetings in order, with the cancelled ones: all, or a few around the selected one."""
-    editor, cancelled = selected.editor, set(selected.editor.cancelled_meetings)
+    editor = selected.editor
+    cancelled = set(selected.editor.cancelled_meetings)
     meetings = sorted((*editor.meetings, *cancelled))
     if not shows_all:
         position = bisect_left(meetings, (selected.day, selected.start))
@@ -75,10 +76,8 @@ def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_al
 def rooms_by_building(booking: Booking, room_ids: Collection[str]) -> Iterator[RoomsInBuilding]:
     """Yield some of a booking's rooms, grouped by building."""
     catalog = booking.term.catalog
-    mobile_labs, rooms = (
-        catalog.names(booking.proposed_rooms.mobile),
-        [room for room in catalog.rooms if room.id in room_ids],
-    )
+    mobile_labs = catalog.names(booking.proposed_rooms.mobile)
+    rooms = [room for room in catalog.rooms if room.id in room_ids]
     for building, group in groupby(rooms, key=lambda room: room.building):
         ids = [room.id for room in group]
         names = [room.removeprefix(f"{building}-") for room in ids if room not in mobile_labs]

@@ -146,7 +146,8 @@ class RoomMapBuilder:
     @property
     def preselected_term(self) -> str:
         """The term that a page shows unless one is named: the default term or, once that has ended, a running term."""
-        calendar, today = self.calendar(self.default_term), time_zone.today()
+        calendar = self.calendar(self.default_term)
+        today = time_zone.today()
         return self.terms_for_date(today)[0] if calendar and calendar.last < today else self.default_term
 
     def terms_for_date(self, day: date) -> list[str]:
@@ -406,7 +407,8 @@ def free_rooms_headline(room_map: RoomMap, translate: Translations) -> Markup:
 
 def _headline_from_counts(counts: Mapping[tuple[str, str], int], translate: Translations) -> Markup:
     """Build the room map's headline from the room counts by state and room type."""
-    classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
+    classrooms = counts.get((FREE, CLASSROOM), 0)
+    labs = counts.get((FREE, LAB), 0)
     held_count = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
     rooms = room_counts_in_words(translate, classrooms, labs, is_whole=classrooms + labs > 1)
     sentences = [translate.translate_html("rooms.summary", count=classrooms + labs, rooms=rooms)]
@@ -421,7 +423,8 @@ def _headline_from_counts(counts: Mapping[tuple[str, str], int], translate: Tran
 
 def room_map_for_request(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
-    params, translate = request.query_params, translations_for(request)
+    params = request.query_params
+    translate = translations_for(request)
     term = params.get("periodo")
     if term is None:
         term = map_builder.term_for_times(params.get("cuando", ""), map_builder.preselected_term)

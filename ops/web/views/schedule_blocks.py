@@ -192,7 +192,8 @@ class BlockBuilder:
                 current.append((meeting, when))
         blocks = []
         for meeting, when in current:
-            block, room = self.build_meeting_block(meeting), meeting.room.id if meeting.room else ""
+            block = self.build_meeting_block(meeting)
+            room = meeting.room.id if meeting.room else ""
             former_room = former_rooms.get((meeting.request, when, room))
             if former_room and not block.note:
                 note = self.translate("placements.moved", to=room, room=former_room)
@@ -257,7 +258,8 @@ class BlockBuilder:
         return "single" if meeting.is_single_date else "weekly", ""
 
     def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
-        translate, rooms = self.translate, ", ".join(change.rooms)
+        translate = self.translate
+        rooms = ", ".join(change.rooms)
         if change.kind == MOVED:
             if rooms:
                 return translate("schedule.moved", place=rooms)
@@ -317,7 +319,8 @@ class BlockBuilder:
         if self.schedule.calendar is not None and day == self.now.date():
             slots = [slot for slot in slots if slot[1] > 60 * self.now.hour + self.now.minute]
         for number, (first, last) in enumerate(slots):
-            until, label = min(first + BOOKING_MINUTES, end), ""
+            until = min(first + BOOKING_MINUTES, end)
+            label = ""
             if number == 0:
                 # Today, a free time that began in an earlier hour is described from the current one.
                 since = start if first - start < SLOT_MINUTES_MIN else first
@@ -333,7 +336,8 @@ def displayed_hour_range(first: int, last: int, times: Iterable[tuple[int, int]]
     """Return the whole hours that cover the minutes from `first` to `last`, and all `times` except whole days."""
     for start, end in times:
         if end - start < DAY_MINUTES:
-            first, last = min(first, start), max(last, end)
+            first = min(first, start)
+            last = max(last, end)
     return range(first // 60, -(-last // 60))
 
 

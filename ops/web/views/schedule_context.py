@@ -83,7 +83,8 @@ def schedule_context(
 
     Without a date, the page shows today or the term's nearest day, or else the next `weekday` from then on.
     """
-    translate, now = translations_for(request), time_zone.now()
+    translate = translations_for(request)
+    now = time_zone.now()
     day = requested_day(request)
     hidden_terms = terms_being_prepared(history) if audience.is_public else set()
     term = requested_term(request, history, map_builder, day, hidden_terms)

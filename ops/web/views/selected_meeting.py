@@ -58,7 +58,8 @@ class SelectedMeeting(NamedTuple):
     @property
     def query_parameters(self) -> dict[str, str]:
         """The query parameters that name the meeting."""
-        number, start = str(self.booking.number), format_time_input(self.start)
+        number = str(self.booking.number)
+        start = format_time_input(self.start)
         return {"solicitud": number, "fecha": str(self.day), "hora": start, "aula": self.room_id}
 
     def matches(self, meeting: Occurrence) -> bool:
@@ -87,8 +88,10 @@ def selected_meeting(request: Request, follower: LogFollower, booking: Booking) 
 
     Raises HTTPException.
     """
-    params, is_named = request.query_params, request.url.path.startswith(MEETING_PATH)
-    day, start = parse_date_or_none(params.get("fecha", "")), parse_minutes_or_none(params.get("hora", ""))
+    params = request.query_params
+    is_named = request.url.path.startswith(MEETING_PATH)
+    day = parse_date_or_none(params.get("fecha", ""))
+    start = parse_minutes_or_none(params.get("hora", ""))
     if is_named and (day is None or start is None):
         raise HTTPException(400, translations_for(request)("meeting.bad_link"))
     if not booking.confirmed_seq:

@@ -114,10 +114,8 @@ def build_grid_blocks(meetings: Iterable[Meeting], start: int, end: int) -> Iter
     """
     minute = start
     for overlapping_meetings in _group_overlapping_meetings(meetings):
-        first, last = (
-            max(overlapping_meetings[0].start, start),
-            min(max(meeting.end for meeting in overlapping_meetings), end),
-        )
+        first = max(overlapping_meetings[0].start, start)
+        last = min(max(meeting.end for meeting in overlapping_meetings), end)
         if first > minute:
             yield GridBlock(minute, first)
         if len(overlapping_meetings) == 1:
@@ -150,10 +148,8 @@ def mark_closed_periods(
     for block in blocks:
         minute = block.start
         for start, end, weeks in spans if block.is_free else ():
-            first, last = (
-                max(SLOT_MINUTES * (start - midnight), minute),
-                min(SLOT_MINUTES * (end - midnight), block.end),
-            )
+            first = max(SLOT_MINUTES * (start - midnight), minute)
+            last = min(SLOT_MINUTES * (end - midnight), block.end)
             if closure and first < last:
                 if minute < first:
                     yield GridBlock(minute, first)

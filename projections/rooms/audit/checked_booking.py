@@ -80,7 +80,8 @@ class CheckedBooking:
 
     def amend(self, request: Requirements) -> None:
         """Replace the request. A room that the booking had only for some meetings keeps those that did not change."""
-        old_times, old_meetings = self.times, self._weeks_by_meeting()
+        old_times = self.times
+        old_meetings = self._weeks_by_meeting()
         self.request, self.hours, self.weeks = request, request.hours, request.weeks
         self._derive_times()
         meetings = self._weeks_by_meeting()

@@ -47,7 +47,8 @@ class CheckedPeople:
     def check_author(self, name: str, record: events.Record, is_allowed_for: Callable[[set[str]], bool]) -> None:
         """Check an event of a person whom a proxy or an identity provider authenticated."""
         account = lower_ascii(name)
-        roles, subject = self._roles.get(account), f"{type(record).__name__} was caused by {account}"
+        roles = self._roles.get(account)
+        subject = f"{type(record).__name__} was caused by {account}"
         if account in self._blocked:
             self._report_violation("person", f"{subject}, who was removed")
         elif roles and not (is_allowed_for(roles | {"requester"}) or _manages_own_access(account, roles, record)):

@@ -42,7 +42,9 @@ class CheckedRules:
     """The rules of one term. It reports violations of the audit's rules term-rules and request."""
 
     def __init__(self, rules: events.TermRulesSet, occupancy: DatedOccupancy, report: Callable[[str, str], None]):
-        self.rules, self._occupancy, self._report_violation = rules, occupancy, report
+        self.rules = rules
+        self._occupancy = occupancy
+        self._report_violation = report
         self._owners: dict[Transaction, str] = {}
         self._open_by_owner = defaultdict[str, set[Transaction]](set)
         """The pending requests, and the bookings that were granted at once."""
@@ -58,7 +60,9 @@ class CheckedRules:
         self, event: RuledEvent, transaction: Transaction, before: CheckedBooking | None, labels: Mapping[str, Set[str]]
     ) -> None:
         """Check what an applied event did to one transaction. `labels` has the normalized names of each room."""
-        after, kind, role = self._occupancy.bookings.get(transaction), type(event.record), event.stamp.role
+        after = self._occupancy.bookings.get(transaction)
+        kind = type(event.record)
+        role = event.stamp.role
         problems = []
         if role != "operator" and kind is not events.Rejected:
             problems += [("term-rules", text) for text in self._check_meetings(event, before, after)]
@@ -76,7 +80,8 @@ class CheckedRules:
     ) -> Iterator[str]:
         rules, role, calendar = self.rules, event.stamp.role, self._occupancy.calendar
         is_confirmation = type(event.record) is events.Confirmed  # a hold's meetings are booked only then
-        old_rooms, new_rooms = self._room_times(None if is_confirmation else before), self._room_times(after)
+        old_rooms = self._room_times(None if is_confirmation else before)
+        new_rooms = self._room_times(after)
         gains_room = any(times & ~old_rooms.get(room, 0) for room, times in new_rooms.items())
         if role not in _ADMITTED_ROLES[rules.open_to] and (gains_room or type(event.record) is events.Denied):
             yield f"is booked by a {role}, although the term is open only to {rules.open_to}"
@@ -110,7 +115,8 @@ class CheckedRules:
         """Check the earlier days of a booking without meeting times, and today's meetings of any other."""
         if (calendar := self._occupancy.calendar) is None:
             return
-        old_rooms, new_rooms = self._room_times(before), self._room_times(after)
+        old_rooms = self._room_times(before)
+        new_rooms = self._room_times(after)
         if any(booking and not booking.hours for booking in (before, after)):
             past = calendar.slot_mask_for_days(None, event.today - timedelta(1))
             if _differing_times(old_rooms, new_rooms) & past:
@@ -124,7 +130,9 @@ class CheckedRules:
         self, event: RuledEvent, transaction: Transaction, booking: CheckedBooking, labels: Mapping[str, Set[str]]
     ) -> Iterator[str]:
         assert isinstance(event.record, events.Reserved)
-        rules, owner, starts = self.rules, event.stamp.owner, self._minutes_until_meetings(event, booking)
+        rules = self.rules
+        owner = event.stamp.owner
+        starts = self._minutes_until_meetings(event, booking)
         if owner != unicodedata.normalize("NFC", "".join(event.stamp.attribution[:1]).lower()) or not owner:
             yield "has an owner other than the person who asked"
         if len(booking.rooms) != 1 or not starts or starts[0] <= 0:
@@ -133,7 +141,8 @@ class CheckedRules:
         [room_names] = (labels[room] for room in booking.rooms)
         if rules.request_rooms and room_names.isdisjoint(map(normalize_name, rules.request_rooms)):
             yield "asks for a room that cannot be requested"
-        calendar, times = self._occupancy.calendar, self._effective_times(booking, booking.times)
+        calendar = self._occupancy.calendar
+        times = self._effective_times(booking, booking.times)
         assert calendar is not None
         too_many_slots = "1" * (60 * rules.longest_hours // SLOT_MINUTES + 1)
         for day in calendar.dates(times):
@@ -171,7 +180,9 @@ class CheckedRules:
     def _check_owned(
         self, event: RuledEvent, transaction: Transaction, before: CheckedBooking | None, after: CheckedBooking | None
     ) -> Iterator[str]:
-        kind, owner, is_requester = type(event.record), self._owners.get(transaction), event.stamp.role == "requester"
+        kind = type(event.record)
+        owner = self._owners.get(transaction)
+        is_requester = event.stamp.role == "requester"
         if is_requester and event.stamp.owner != owner:
             if before is None or not before.times_of_instructor(event.stamp.owner):
                 yield "is changed by a requester who does not own it"
@@ -189,7 +200,8 @@ class CheckedRules:
             if after is not None and min(self._minutes_until_meetings(event, after), default=1) <= 0:
                 yield "is approved although it has begun"
         elif is_requester:
-            old_rooms, new_rooms = self._room_times(before), self._room_times(after)
+            old_rooms = self._room_times(before)
+            new_rooms = self._room_times(after)
             if any(times & ~old_rooms.get(room, 0) for room, times in new_rooms.items()):
                 yield "gets another room or time from its requester, who may only cancel"
 
@@ -223,9 +235,11 @@ class CheckedRules:
         """Return the minutes from an event to the start of each meeting, in order. Adjacent meetings count as one."""
         if (calendar := self._occupancy.calendar) is None or not booking.hours:
             return []
-        times, minutes = self._effective_times(booking, booking.times), []
+        times = self._effective_times(booking, booking.times)
+        minutes = []
         for day in calendar.dates(times):
-            slots, midnight = calendar.slots_on_day(times, day), (day - event.today).days * 24 * 60 - event.stamp.minute
+            slots = calendar.slots_on_day(times, day)
+            midnight = (day - event.today).days * 24 * 60 - event.stamp.minute
             first_slots = slots & ~(slots << 1)
             minutes += [midnight + slot * SLOT_MINUTES for slot in range(DAY) if first_slots >> slot & 1]
         return minutes

@@ -415,7 +415,8 @@ class RoomsChecker:
         self._remember_for_receipt(batch, ReceiptMatchKey("TermClosed", term.name, counts))
 
     def _apply_transaction_event(self, record: Any, entry: LogEntry, batch: Batch) -> None:
-        transaction, kind = (record.faculty_id, transaction_id_of(entry.request_id)), type(record)
+        transaction = (record.faculty_id, transaction_id_of(entry.request_id))
+        kind = type(record)
         if kind is events.Reserved or kind is events.Denied:
             if transaction in self._term_by_transaction:
                 self._report_violation("one-outcome", f"{format_transaction(transaction)} is decided a second time")
@@ -502,7 +503,8 @@ class RoomsChecker:
         if positions and min(positions) < 0:
             raise IndexError(f"room index {min(positions)}")
         rooms = tuple(map(catalog.order.__getitem__, positions))
-        labs_from, mobile_from = len(reserved_event.classrooms), len(positions) - len(reserved_event.mobile)
+        labs_from = len(reserved_event.classrooms)
+        mobile_from = len(positions) - len(reserved_event.mobile)
         allocation = CheckedAllocation(
             term.number,
             rooms[:labs_from],
@@ -518,7 +520,8 @@ class RoomsChecker:
         self._occupy_rooms(term, transaction, allocation)
         if term.dated is not None:
             term.dated.add(transaction, allocation.booking())
-        classrooms, labs = labs_from, len(positions) - labs_from
+        classrooms = labs_from
+        labs = len(positions) - labs_from
         if not (reserved_event.asked_classrooms or reserved_event.asked_labs):
             if not _suits_headcount(allocation, [catalog.seats[room] for room in rooms], reserved_event.partial):
                 self._report_violation(
@@ -569,7 +572,8 @@ class RoomsChecker:
                     term.shared.setdefault(room, []).append(allocation)
 
     def _close_hold(self, term: CheckedTerm, transaction: Transaction, record: Any, batch: Batch) -> None:
-        allocation, kind = term.held.take(transaction), type(record)
+        allocation = term.held.take(transaction)
+        kind = type(record)
         if allocation is None:
             self._report_violation(
                 "one-outcome", f"{kind.__name__} event for {format_transaction(transaction)}, which has no hold"
@@ -600,7 +604,9 @@ class RoomsChecker:
     def _check_rooms_conserved(self, term: CheckedTerm) -> None:
         if term.dated is not None:
             return  # it keeps no set of free rooms that could disagree with the allocations
-        held_rooms, confirmed_rooms, labs = term.held, term.confirmed, len(term.rooms.labs)
+        held_rooms = term.held
+        confirmed_rooms = term.confirmed
+        labs = len(term.rooms.labs)
         unused_rooms = term.free | term.closed | term.shared.keys() if term.closed or term.shared else term.free
         free_labs = len(unused_rooms & term.rooms.labs)
         used_labs = held_rooms.labs + confirmed_rooms.labs
@@ -608,7 +614,8 @@ class RoomsChecker:
             self._report_violation(
                 "conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}"
             )
-        classrooms, free_classrooms = len(term.rooms.kinds) - labs, len(unused_rooms) - free_labs
+        classrooms = len(term.rooms.kinds) - labs
+        free_classrooms = len(unused_rooms) - free_labs
         used_classrooms = held_rooms.classrooms + confirmed_rooms.classrooms
         if free_classrooms + used_classrooms != classrooms:
             self._report_violation(
@@ -638,7 +645,8 @@ class RoomsChecker:
         """
         self.seq = seen.seq
         event = self._receipt_events.get(seen.seq)
-        expected, claim = expected_log_facts(seen), describe_observation(seen)
+        expected = expected_log_facts(seen)
+        claim = describe_observation(seen)
         if (
             event is None
             or event.match_key.event_type != expected.event_type

@@ -51,10 +51,8 @@ class DatedOccupancy:
         for room, times in self._use_of(booking).items():
             new_times = times & ~old_use[room] if room in old_use else times
             for single_room in self._single_rooms_of(room):
-                occupied_times, closed_times = (
-                    self._occupied_times.get(single_room),
-                    self._closed_times.get(single_room, 0),
-                )
+                occupied_times = self._occupied_times.get(single_room)
+                closed_times = self._closed_times.get(single_room, 0)
                 if occupied_times is None or new_times & occupied_times or new_times & closed_times:
                     yield single_room
                 else:
@@ -78,7 +76,8 @@ class DatedOccupancy:
 
     def release_from(self, transaction: Transaction, released: events.Released) -> None:
         """Release a booking from a day on, or for some periods. Its other meetings keep their rooms."""
-        booking, scope = self.bookings[transaction], times_of_periods(released.at or ())
+        booking = self.bookings[transaction]
+        scope = times_of_periods(released.at or ())
         days = {} if self.calendar is None else {str(day): day for day in self.calendar.dates()}
         if self.calendar is None or (released.since and released.since not in days):
             self._report_violation(
@@ -123,7 +122,8 @@ class DatedOccupancy:
 
     def set_dates(self, dated: events.TermDated, *, keeps_dates: bool = False) -> None:
         """Apply new dates. With `keeps_dates`, no booking for specific dates may lose a meeting."""
-        first, last = date.fromisoformat(dated.first), date.fromisoformat(dated.last)
+        first = date.fromisoformat(dated.first)
+        last = date.fromisoformat(dated.last)
         breaks = [(date.fromisoformat(start), date.fromisoformat(end)) for start, end, _ in dated.pauses]
         calendar = CheckedCalendar(first, last, breaks[:_BREAKS])
         is_valid = first <= last < calendar.end and len(breaks) <= _BREAKS
@@ -186,7 +186,8 @@ class DatedOccupancy:
         """Apply an amendment, and return its transaction and the booking as it was before."""
         transaction = amended.faculty_id, transaction_id_of(amended.request_id)
         booking = self.bookings[transaction]
-        old, request = replace(booking, rooms=dict(booking.rooms)), amended.applied_to(booking.request)
+        old = replace(booking, rooms=dict(booking.rooms))
+        request = amended.applied_to(booking.request)
         self._report_if_problem("limit", transaction, date_rules.find_oversized_field(request))
         if (problem := date_rules.find_malformed_dates(request)) is None:
             booking.amend(request)
@@ -203,7 +204,8 @@ class DatedOccupancy:
         self._closed_times |= {room: self._closed_times.get(room, 0) & ~scope for room in reopened_rooms}
         for position, is_closing, hours, weeks in corrected.closures:
             for room in self._single_rooms_of(order[position]):
-                times, closed_times = times_of(hours, weeks), self._closed_times.get(room, 0)
+                times = times_of(hours, weeks)
+                closed_times = self._closed_times.get(room, 0)
                 self._closed_times[room] = closed_times | times if is_closing else closed_times & ~times
                 closed_rooms.append(room)
         return closed_rooms
@@ -212,13 +214,15 @@ class DatedOccupancy:
         self, transaction: Transaction, changes: Sequence[Any], scope: int, order: Sequence[str], format_level: int
     ) -> None:
         booking, arrivals = self.bookings[transaction], []
-        rooms_before, as_labs = dict(booking.rooms), set(booking.as_labs)
+        rooms_before = dict(booking.rooms)
+        as_labs = set(booking.as_labs)
         for position, destination, *optional_fields in changes:
             hours, weeks, as_lab = optional_fields or ((), 0, False)
             times = booking.meetings_overlapping(times_of(hours, weeks) if hours or weeks else scope)
             if position is not None:
                 room = order[position]
-                times, as_lab = times & rooms_before.get(room, 0), room in as_labs
+                times = times & rooms_before.get(room, 0)
+                as_lab = room in as_labs
                 if not times or times & ~booking.rooms[room]:
                     self._report_violation(
                         "one-outcome", f"{format_transaction(transaction)} is moved out of rooms that it does not have"
@@ -257,7 +261,8 @@ class DatedOccupancy:
 
     def _check_rooms(self, singles: Iterable[str]) -> None:
         for single_room in sorted(singles):
-            closed_times, occupied_times = self._closed_times.get(single_room, 0), 0
+            closed_times = self._closed_times.get(single_room, 0)
+            occupied_times = 0
             self._transactions_by_room[single_room] &= self.bookings.keys()
             for transaction in sorted(self._transactions_by_room[single_room]):
                 booking = self.bookings[transaction]

@@ -110,7 +110,8 @@ def _with_seats(
     requirements: Requirements, seats: int, scope: DateScope, calendar: TermCalendar | None
 ) -> Requirements:
     """Set the enrollment on the days of `scope`."""
-    first, now = str(scope.first or ""), scope.now
+    first = str(scope.first or "")
+    now = scope.now
     # Enrollments are stored by day, and a meeting that has ended today must keep its own.
     if calendar and now and scope.first == now.day != scope.last and calendar.days(now.day, now.day) - scope.times:
         first = str(now.day + timedelta(days=1))
@@ -146,7 +147,8 @@ def _with_replaced_meetings(
 ) -> Requirements:
     """Replace the meetings in `scope` with meetings on these dates, or cancel them if there are no dates."""
     series = _series_of(old, term_calendar)
-    calendar, removed = series.calendar, series.meetings_during(scope.times)
+    calendar = series.calendar
+    removed = series.meetings_during(scope.times)
     if len(removed) == len(series.meetings):
         if dates:
             return resolve_dates(without_dates(old)._replace(dates=tuple(dates)), term_calendar)
@@ -249,7 +251,8 @@ def _with_replaced_times(
 
 def _stated_series_values(old: Requirements, amendment: Amendment, range_fields: dict[str, Any]) -> Requirements:
     """Return the values that an amendment states. New weeks replace an earlier first and last day."""
-    target, is_series = old, is_weekly(old.times)
+    target = old
+    is_series = is_weekly(old.times)
     if "weeks" in range_fields:
         target = target._replace(first=amendment.first or "", last=amendment.last or "")
         is_series = not range_fields["weeks"]  # what weeks mean unless the sender says otherwise

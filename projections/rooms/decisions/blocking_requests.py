@@ -44,7 +44,8 @@ class PendingRequests:
     """A term's pending requests, by the rooms that they hold."""
 
     def __init__(self, state: WriteModel, term: Term, ignored: Container[TransactionKey] = ()) -> None:
-        self._state, self._catalog = state, term.catalog
+        self._state = state
+        self._catalog = term.catalog
         self._requests_by_part = defaultdict[int, list[tuple[Hold, Times]]](list)
         for hold in state.holds.holds_in_term(term):
             if hold.is_request and (hold.reserved.faculty_id, hold.request_id) not in ignored:

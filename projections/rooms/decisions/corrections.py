@@ -137,7 +137,9 @@ class _CorrectionAttempt:
     """One correction, tried on a scratch copy of the term. All methods raise CorrectionRefused."""
 
     def __init__(self, state: WriteModel, term: Term, command: Correct | CorrectPlacements) -> None:
-        self._state, self._term, self._catalog = state, term, term.catalog
+        self._state = state
+        self._term = term
+        self._catalog = term.catalog
         self._command = CorrectPlacements(**command._asdict())
         # A correction that `Correct` can express gets one new room for each change, as its senders expect.
         self._may_split_rooms = not self._command._replace(since="").is_simple_correction
@@ -161,7 +163,8 @@ class _CorrectionAttempt:
         """The pending requests that its closures reject, in this term and in overlapping ones."""
 
     def build_event(self) -> events.Corrected:
-        requested_changes, event = self._requested_changes, self._build_closure_event()
+        requested_changes = self._requested_changes
+        event = self._build_closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
         self._closure_rooms = self._catalog.mask(closures)
         self.displaced_requests = requests_in_closed_rooms(self._state, self._term, closures)
@@ -462,7 +465,8 @@ class _CorrectionAttempt:
         blocked_rooms = room_mask & ~free_rooms.free_in_term(times, hours)
         if not blocked_rooms:
             return
-        room, wanted_times = self._catalog.ids[position], free_rooms.effective_times(times, hours)
+        room = self._catalog.ids[position]
+        wanted_times = free_rooms.effective_times(times, hours)
         for allocation, other, placed_times in self._state.occupants(self._term, blocked_rooms):
             is_displaced = (allocation.faculty_id, allocation.request_id) in self.displaced_requests
             if not self._catalog.bits[other] & blocked_rooms or is_displaced:
@@ -488,16 +492,12 @@ class _CorrectionAttempt:
     def _no_room_refusal(self, failed_steps: Sequence[Step], free_rooms: FreeRooms) -> DetailedReason:
         """Describe the first section without a room. If there are several, the value `sections` names them all."""
         step = failed_steps[0]
-        requirements, old_room = (
-            replacement_requirements(self._catalog, step),
-            step.preferred if step.move.room is None else step.move.room,
-        )
+        requirements = replacement_requirements(self._catalog, step)
+        old_room = step.preferred if step.move.room is None else step.move.room
         program = program_or_title(self._state, step.section.key)
         room = "" if old_room is None else self._catalog.ids[old_room]
-        needs, instead_text = (
-            f" with {requirements}" if str(requirements) else "",
-            f" instead of {room}" if room else "",
-        )
+        needs = f" with {requirements}" if str(requirements) else ""
+        instead_text = f" instead of {room}" if room else ""
         text = f"no other room{needs} is free{requirements.times_suffix} for {program}{instead_text}"
         values: dict[str, Any] = {
             "program": program,

@@ -115,7 +115,8 @@ def _build_change_event(
             _check_mail_position(directory, change, now_us)
             return change  # even an equal position is logged, because it renews the lease
         case events.RolesAssigned():
-            person, roles = _find_or_admit_person(directory, change.account), tuple(sorted(set(change.roles)))
+            person = _find_or_admit_person(directory, change.account)
+            roles = tuple(sorted(set(change.roles)))
             return change._replace(roles=roles) if person.is_blocked or roles != person.roles else None
         case events.PersonRemoved():
             return _remove_person(state, change)
@@ -217,7 +218,8 @@ def _replace_personal_feed(directory: Directory, command: ChangeDirectory) -> li
         return []
     if directory.format_level < POSITIONS_LEVEL:
         raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-    feed, sender = command.change.grant, command.attribution or Attribution()
+    feed = command.change.grant
+    sender = command.attribution or Attribution()
     if link := directory.grants.get(sender.grant_id):
         sender = Attribution(link.name, link.kind)
     # After a restore, a command or the web interface itself creates everyone's feeds again.

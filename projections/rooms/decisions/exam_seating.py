@@ -30,7 +30,9 @@ class ExamSeating:
     """
 
     def __init__(self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], closed_rooms: int) -> None:
-        self._catalog, self._scratch, self._steps = catalog, scratch, steps
+        self._catalog = catalog
+        self._scratch = scratch
+        self._steps = steps
         # A room that is vacated may be defective. If it is closed only in part, its other parts are fine.
         vacated = (step.move.room for step in steps if step.is_open and not step.section.is_amended)
         self._excluded_rooms = catalog.mask(
@@ -71,7 +73,8 @@ class ExamSeating:
 
     def _seat(self, exam: AffectedAllocation, *, allow_shortage: bool = False) -> bool:
         """Return whether everyone has a seat afterwards."""
-        placements, hours = exam.decided_placements(), exam.fit.times
+        placements = exam.decided_placements()
+        hours = exam.fit.times
         for room, times, _ in placements:
             self._scratch.vacate_during(self._catalog.bits[room], times, hours)
         sets = [placement.times for placement in placements] + [step.move.times for step in exam.steps]
@@ -113,7 +116,8 @@ class ExamSeating:
         if self._effort > EFFORT_MAX:
             message = "too many meetings need several rooms; correct fewer rooms, sections or dates at a time"
             raise CorrectionRefused(commands.BAD_FIELD, message)
-        catalog, steps = self._catalog, [step for step in exam.steps if step.move.times.overlaps(times)]
+        catalog = self._catalog
+        steps = [step for step in exam.steps if step.move.times.overlaps(times)]
         named = [step.move.to for step in steps if step.move.to is not None]
         kept = [room for room in old_rooms if room not in named]
         given_up = [step.move.room for step in steps if step.move.room is not None and not step.is_open]

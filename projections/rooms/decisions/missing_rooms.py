@@ -27,7 +27,8 @@ def missing_rooms(scratch: FreeRooms, section: AffectedAllocation) -> Iterator[M
     same date inherits that meeting's other rooms, or its lack of them, so that exceptions for single dates survive.
     """
     stored_request, old_hours, new_hours = section.stored, section.stored.hours, section.fit.times
-    old_times, new_times = Times.of(old_hours), Times.of(new_hours)
+    old_times = Times.of(old_hours)
+    new_times = Times.of(new_hours)
     unchanged_times = unchanged_meetings(old_hours, new_hours)
     # The rooms of the meetings that change are the best guide for the new ones, unless no meeting changes.
     reference = whole_meetings(old_hours, section.scope)

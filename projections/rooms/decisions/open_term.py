@@ -82,7 +82,8 @@ def _replace_room_list(
     state: WriteModel, settings: DecisionSettings, command: OpenTerm, term: Term, new_list: Catalog
 ) -> Decision:
     transaction_id, name, actor, renames = command.transaction_id, command.term, command.actor, command.renamed
-    request_id, reply = request_id_of(transaction_id), TermChangeResult(transaction_id, name)
+    request_id = request_id_of(transaction_id)
+    reply = TermChangeResult(transaction_id, name)
     # Requests and closures refer to rooms by position, so only a term without them can take the list as it is.
     names = {} if term.is_unused else find_renamed_rooms(term.catalog, new_list, renames)
     try:

@@ -20,7 +20,9 @@ def changed_past_day(
 
     A new first day, new weeks or new dates may add earlier meetings.
     """
-    old, new, occurrences = section.stored.fit, result.fit, calendar.occurrences(scope)
+    old = section.stored.fit
+    new = result.fit
+    occurrences = calendar.occurrences(scope)
     if not old.hours or not occurrences:
         return None
     later_days = calendar.days(occurrences[0].day)
@@ -36,7 +38,8 @@ def changed_past_day(
         {room: times & old_past_times for room, times, _ in rooms} for rooms in (section.original, result.placements)
     )
     for room in old_rooms | new_rooms:
-        old_times, new_times = old_rooms.get(room, NEVER), new_rooms.get(room, NEVER)
+        old_times = old_rooms.get(room, NEVER)
+        new_times = new_rooms.get(room, NEVER)
         changed_times += (old_times - new_times, new_times - old_times)
     days = [day for day, _, _ in calendar.occurrences(union(changed_times))]
     if (old.seats, old.earlier_seats) != (new.seats, new.earlier_seats):

@@ -33,7 +33,9 @@ class ReplacementSearch:
     """
 
     def __init__(self, catalog: Catalog, scratch: FreeRooms, steps: Sequence[Step], *, may_split: bool) -> None:
-        self._catalog, self._scratch_occupancy, self._may_split_rooms = catalog, scratch, may_split
+        self._catalog = catalog
+        self._scratch_occupancy = scratch
+        self._may_split_rooms = may_split
         self._date_search_count = 0
         self._unresolved_steps = [step for step in steps if step.is_open]
         vacated_rooms = (step.move.room for step in self._unresolved_steps if not step.section.is_amended)
@@ -111,7 +113,8 @@ class ReplacementSearch:
         preferred_room, new_room, remaining_times = step.preferred, None, meeting
         for week in each_week(weeks):
             times = meeting.on_days((week,) * 7)
-            new_room, remaining_times = self._take_best_room(step, times, preferred_room), remaining_times - times
+            new_room = self._take_best_room(step, times, preferred_room)
+            remaining_times = remaining_times - times
             preferred_room = new_room if step.preferred is None and new_room is not None else preferred_room
             yield step.move._replace(to=new_room, times=times)
         if remaining_times:  # breaks and weeks outside the term, which matter only if the calendar changes
@@ -138,7 +141,9 @@ class ReplacementSearch:
 
     def _take_best_room(self, step: Step, times: Times, preferred_room: int | None) -> int | None:
         """Take the preferred room if it is free, unless it is too small and a larger one is free; else the best."""
-        catalog, free_rooms, as_lab = self._catalog, self._free_rooms(step, times), step.move.as_lab
+        catalog = self._catalog
+        free_rooms = self._free_rooms(step, times)
+        as_lab = step.move.as_lab
         requirements = replacement_requirements(catalog, step)
         new_room = (
             preferred_room if preferred_room is not None and not catalog.bits[preferred_room] & ~free_rooms else None

@@ -217,7 +217,9 @@ class RequestedChanges:
     """The sections and steps of a correction, in the order in which it names them. Raises CorrectionRefused."""
 
     def __init__(self, state: WriteModel, term: Term, command: CorrectPlacements) -> None:
-        self._state, self._term, self._command = state, term, command
+        self._state = state
+        self._term = term
+        self._command = command
         self._date_scope = _date_scope(term, command)
         self.scope = self._closure_scope()
         self.sections: dict[TransactionKey, AffectedAllocation] = {}
@@ -265,7 +267,8 @@ class RequestedChanges:
         key = faculty_id, request_id_of(transaction_id)
         if key in self.sections:
             return self.sections[key]
-        outcome, term = self._state.find_outcome(*key), self._term
+        outcome = self._state.find_outcome(*key)
+        term = self._term
         if outcome is None or outcome.ending != outcomes.CONFIRMED or outcome.term != term.number:
             message = f"no confirmed allocation {transaction_id} of faculty {faculty_id} is known in this term"
             if outcome is not None and outcome.term != term.number:
@@ -277,7 +280,8 @@ class RequestedChanges:
                 position_of(term.catalog, room)
             problem = f"has no room {room} now" if room else "was released"
             raise CorrectionRefused(commands.OVERTAKEN, f"{label} {problem}")
-        requirements, placements = outcome.fit, placements_of(outcome, term.split.get(key))
+        requirements = outcome.fit
+        placements = placements_of(outcome, term.split.get(key))
         self.sections[key] = AffectedAllocation(
             key,
             label,
@@ -335,7 +339,8 @@ class RequestedChanges:
         self, section: AffectedAllocation, requirements: Requirements, amendment: Amendment
     ) -> Requirements:
         """Read the `seats` of a spread booking's amendment as its headcount, which has no history by date."""
-        command, name = self._command, section_name(self._state, section.key)
+        command = self._command
+        name = section_name(self._state, section.key)
         # An exact amendment repeats the stored 0 if it has nothing else to state.
         if amendment.seats is not None and (amendment.seats or not command.exact):
             is_limited = command.first or command.last or command.at is not None
@@ -368,7 +373,8 @@ class RequestedChanges:
         return self._scopes[key]
 
     def _amended_requirements(self, old: Requirements, amendment: Amendment) -> Requirements:
-        scope, calendar = self._scope_for(old), self._term.calendar
+        scope = self._scope_for(old)
+        calendar = self._term.calendar
         new = apply_amendment(old, amendment, scope, calendar)
         # A section that has not met yet must not get a past either: new hours may fall on an earlier day of this week,
         # a last day may leave only meetings in breaks, which then take place, and removing its start names no past day.
@@ -415,7 +421,8 @@ class RequestedChanges:
 
     def _move_out_of_room(self, section: AffectedAllocation, change: PlacementChange) -> Move:
         """Return a change's move without its new room, unless the section is not where the change expects it."""
-        period, hours = Period(change.hours, change.weeks), section.fit.times
+        period = Period(change.hours, change.weeks)
+        hours = section.fit.times
         if any(period) and not period.is_valid:
             raise CorrectionRefused(commands.BAD_FIELD, "a change (cambios) has invalid hours or weeks")
         scope = Times.during([period]) if any(period) else section.scope

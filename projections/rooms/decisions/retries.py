@@ -69,11 +69,13 @@ def answer_retry_of_finished(state: WriteModel, command: Reserve, outcome: Trans
 
 def without_past_rooms(decision: Decision, state: WriteModel, transaction: TransactionKey, today: date) -> Decision:
     """Leave out of a retry's current rooms (`now`) those that the request had only for meetings that are over."""
-    result, outcome = decision.answer, state.find_outcome(*transaction)
+    result = decision.answer
+    outcome = state.find_outcome(*transaction)
     if not isinstance(decision, ReadResult) or not result.now or outcome is None:
         return decision
     term = state.term_by_number(outcome.term)
-    split, calendar = term.split.get(transaction), term.calendar
+    split = term.split.get(transaction)
+    calendar = term.calendar
     if split is None or calendar is None or not calendar.has_past_days(today):
         return decision
     future = times_within_term(calendar, calendar.days(today), split.is_weekly)

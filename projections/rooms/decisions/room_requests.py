@@ -106,7 +106,8 @@ def decide_room_request(
             return ReadResult(error.args[0])
         except InvalidDates as error:
             return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
-        settings, command = replace(settings, hold_ms=hold_ms), command._replace(accept=not needs_approval)
+        settings = replace(settings, hold_ms=hold_ms)
+        command = command._replace(accept=not needs_approval)
     decision = decide_reserve(state, settings, command, now_us, owner)
     # A plan's room is only a preference, so other retries ignore it.
     rooms = (*decision.answer.classrooms, *decision.answer.labs, *decision.answer.mobile)
@@ -166,7 +167,9 @@ def _check_room_request(
 def _find_exceeded_limit(
     state: WriteModel, term: Term, rules: TermRules, owner: str, now: Moment
 ) -> RuleViolation | None:
-    today, today_count, open_count = str(now.day), 0, 0
+    today = str(now.day)
+    today_count = 0
+    open_count = 0
     for key, request in term.requests.of_owner(owner):
         today_count += request.day == today
         if request.was_granted_at_once:

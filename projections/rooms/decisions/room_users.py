@@ -56,7 +56,8 @@ def users_in_other_terms(
     state: WriteModel, term: Term, calendar: TermCalendar, catalog: Catalog | None = None, rooms: int = ALL_ROOMS
 ) -> dict[int, list[RoomUser]]:
     """Return the users that overlapping terms have for a term's single rooms, if it had this calendar and catalog."""
-    users, catalog = defaultdict[int, list[RoomUser]](list), catalog or term.catalog
+    users = defaultdict[int, list[RoomUser]](list)
+    catalog = catalog or term.catalog
     for other in state.overlapping_terms(term.name, calendar):
         assert other.calendar is not None
         other_rooms = translate_room_mask(rooms, catalog, other.catalog)
@@ -97,7 +98,8 @@ def describe_blocking_request(state: WriteModel, term: Term, room: int, times: T
     for hold in state.holds.holds_in_term(term):
         is_in_room = hold.is_request and hold.rooms.mask & term.catalog.bits[room]
         if is_in_room and requested_times(term.calendar, hold.rooms.hours).overlaps(times):
-            room_id, name = term.catalog.ids[room], section_name(state, (hold.reserved.faculty_id, hold.request_id))
+            room_id = term.catalog.ids[room]
+            name = section_name(state, (hold.reserved.faculty_id, hold.request_id))
             text = truncate_reason(f"room {room_id} is not free: it is held for pending request {hold.seq}, {name}")
             return DetailedReason.of(
                 text, ReasonCode.ROOM_TAKEN, {"room": room_id, "program": name, "request": hold.seq}

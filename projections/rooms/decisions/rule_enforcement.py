@@ -146,7 +146,8 @@ def _check_event(
     state: WriteModel, term: Term, role: str, now: Moment, event: Event, effects: list[BookingEffect]
 ) -> Iterator[RuleViolation | None]:
     assert term.rules is not None
-    rules, record = term.rules, record_of(event)
+    rules = term.rules
+    record = record_of(event)
     if isinstance(record, events.Confirmed):
         hold = state.holds.find(record.faculty_id, event.request_id)
         assert hold is not None
@@ -154,7 +155,8 @@ def _check_event(
         yield check_new_meetings(rules._replace(hours=()), role, meetings, now)  # new hours leave a hold alone
     elif isinstance(record, events.Reinstated):
         key = record.faculty_id, event.request_id
-        outcome, past = state.find_outcome(*key), term.past.get(key)
+        outcome = state.find_outcome(*key)
+        past = term.past.get(key)
         assert outcome is not None
         kept_times = union(placement.times for placement in past.placements) if past else Times()
         meetings = requested_meetings(outcome.fit, term.calendar)

@@ -114,7 +114,8 @@ def _program_and_requirements(state: WriteModel, key: TransactionKey) -> tuple[s
 def describe_occupant(state: WriteModel, allocation: CurrentAllocation) -> tuple[str, dict[str, str | int]]:
     """Return the text and values with which a refusal names the occupant of a room."""
     key = allocation.faculty_id, allocation.request_id
-    name, hold = program_or_title(state, key), state.holds.find(*key)
+    name = program_or_title(state, key)
+    hold = state.holds.find(*key)
     if hold is not None and hold.is_request:
         return f"it is held for pending request {hold.seq}, {name}", {"program": name, "request": hold.seq}
     return f"{allocation.occupancy_phrase} {name}", {"program": name}

@@ -46,12 +46,14 @@ def set_term_dates(state: WriteModel, settings: DecisionSettings, command: SetTe
     if (answer := answer_before_term_change(state, settings, command)) is not None:
         return answer
     transaction_id, name, actor = command.transaction_id, command.term, command.actor
-    term, request_id = state.terms.get(name), request_id_of(transaction_id)
+    term = state.terms.get(name)
+    request_id = request_id_of(transaction_id)
     try:
         calendar = changed_calendar(settings.calendar_of(name) if term is None else term.calendar, command)
     except InvalidDates as error:
         return ReadResult(invalid_result(transaction_id, commands.BAD_FIELD, truncate_reason(str(error))))
-    reply, new_events = TermChangeResult(transaction_id, name), list[Event]()
+    reply = TermChangeResult(transaction_id, name)
+    new_events = list[Event]()
     if term is None:
         term, new_events = open_configured_term(state, settings, name, request_id)
     elif calendar == term.calendar:
@@ -143,7 +145,8 @@ class _WeekNumberedBookings:
 
     def with_schedules(self, schedules: Collection[ScheduleKey]) -> dict[TransactionKey, ScheduleKey]:
         """Return the bookings that have one of these schedules, in the order in which they got their rooms."""
-        term, schedules_by_key = self._term, dict[bytes, ScheduleKey]()
+        term = self._term
+        schedules_by_key = dict[bytes, ScheduleKey]()
         for schedule in schedules:
             schedules_by_key |= dict.fromkeys(term.index.by_schedule.get(schedule, ()), schedule)
         keys = filter(schedules_by_key.__contains__, term.allocation_keys())
@@ -236,7 +239,8 @@ def _conflict_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> s
     def key(collision: Collision) -> tuple[object, ...]:
         return collision.room, collision.user.transaction, collision.other.term.name, collision.other.transaction
 
-    existing, room = defaultdict[object, Times](Times), None
+    existing = defaultdict[object, Times](Times)
+    room = None
     for collision in collisions(state, term, calendar):
         if collision.room != room and term.neighbors and term.calendar is not None:
             room = collision.room

@@ -25,7 +25,8 @@ def set_term_rules(
     state: WriteModel, settings: DecisionSettings, command: SetTermRules, today: date = date.min
 ) -> Decision:
     """Decide new rules for a term, and open it if necessary. Their ranges are checked when the message is decoded."""
-    transaction_id, request_id = command.transaction_id, request_id_of(command.transaction_id)
+    transaction_id = command.transaction_id
+    request_id = request_id_of(command.transaction_id)
     if state.directory.format_level < required_level(events.TermRulesSet):
         return ReadResult(not_activated_result(transaction_id))
     if (answer := answer_before_term_change(state, settings, command)) is not None:
@@ -36,7 +37,8 @@ def set_term_rules(
         if normalize_name(name) not in catalog_index(catalog).labelled:
             reason = truncate_reason(f"the term has no room, building or label {name}; see `aulario room list`")
             return ReadResult(invalid_result(transaction_id, commands.NO_SUCH_ROOM, reason))
-    rules, reply = changed_rules(old_rules, command), TermChangeResult(transaction_id, command.term)
+    rules = changed_rules(old_rules, command)
+    reply = TermChangeResult(transaction_id, command.term)
     is_activated = state.directory.format_level >= required_level(events.TermRulesSet, version=2)
     is_in_use = is_activated and term is not None and _is_in_use(state, term, today)
     is_published = _is_published_after(old_rules or TermRules(), command, is_in_use)

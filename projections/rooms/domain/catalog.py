@@ -431,7 +431,8 @@ def _build_buildings(
 
 
 def _lowest_building_from_position(building_at: tuple[int, ...], all_rooms: int) -> tuple[int, ...]:
-    lowest_index, building_indexes = len(building_at), []
+    lowest_index = len(building_at)
+    building_indexes = []
     for position in range(len(building_at) - 1, -1, -1):
         if all_rooms >> position & 1:
             lowest_index = min(lowest_index, building_at[position])

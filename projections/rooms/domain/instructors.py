@@ -71,16 +71,19 @@ def instructors_of(requirements: Requirements, meeting: Occurrence, calendar: Te
     """Return the accounts that teach a meeting, or would if it had not been cancelled."""
     if calendar is None or not requirements.assignments:
         return requirements.accounts
-    span, times = span_on_date(*meeting, calendar), instructor_times(requirements)
+    span = span_on_date(*meeting, calendar)
+    times = instructor_times(requirements)
     return tuple(account for account in sorted(times) if _begins_in(span, times[account]))
 
 
 def reassigned_meetings(old: Requirements, new: Requirements) -> Times:
     """Return the meetings of `new` whose time has other instructors in `old`."""
-    old_times, new_times = instructor_times(old), instructor_times(new)
+    old_times = instructor_times(old)
+    new_times = instructor_times(new)
     differences = NEVER
     for account in old_times | new_times:
-        before, after = old_times.get(account, NEVER), new_times.get(account, NEVER)
+        before = old_times.get(account, NEVER)
+        after = new_times.get(account, NEVER)
         differences |= (before - after) | (after - before)
     return meetings_beginning_in(new, differences)
 
@@ -116,7 +119,8 @@ def amend_instructors(
         return old
     else:
         stated = _times_after_editing_accounts(old, accounts, scope_times)
-    old_times, times = instructor_times(old), replace_instructors(old, stated, scope_times)
+    old_times = instructor_times(old)
+    times = replace_instructors(old, stated, scope_times)
     # A change without a last day replaces the instructors to whom it leaves only earlier meetings.
     later_times = ALWAYS
     if calendar is not None and scope.first is not None and scope.last is None:
@@ -134,7 +138,8 @@ def amend_instructors(
 
 def _times_after_editing_accounts(old: Requirements, accounts: tuple[str, ...], scope: Times) -> TimesByAccount:
     """Interpret a new list of accounts, which does not say who teaches when. Those that stay keep their meetings."""
-    kept, times = set(accounts).intersection(old.accounts), instructor_times(old)
+    kept = set(accounts).intersection(old.accounts)
+    times = instructor_times(old)
     if not kept:
         return dict.fromkeys(accounts, ALWAYS)
     vacated = union(times.pop(account) for account in old.accounts if account not in kept)
@@ -183,7 +188,8 @@ def _successions(old: Requirements, new: Requirements, calendar: TermCalendar | 
 
 def _follow(successions: Iterable[tuple[Span, Span]], old_times: Times, times: Times) -> Times:
     """Return `times` with each new meeting whose predecessor is in `old_times`, and without the other new ones."""
-    gained, lost = list[Span](), list[Span]()
+    gained = list[Span]()
+    lost = list[Span]()
     for old_meeting, new_meeting in successions:
         is_taught = _begins_in(old_meeting, old_times)
         if is_taught != _begins_in(new_meeting, times):

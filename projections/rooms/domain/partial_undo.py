@@ -77,7 +77,8 @@ def without_changes_during(current: BookingState, earlier: BookingState, period:
     if not period or _record(current, _ended(current, period)) == _record(earlier, _ended(earlier, period)):
         return current
     others = earlier.meetings - _ended(earlier, period)
-    old, new = _record(earlier, others), _record(current, current.meetings - _ended(current, period))
+    old = _record(earlier, others)
+    new = _record(current, current.meetings - _ended(current, period))
     if old.keys() != new.keys() or any(old[meeting][1] != new[meeting][1] for meeting in old):
         return current
     requirements = _with_fields(current.requirements, earlier.requirements, _DATED_FIELDS)
@@ -112,7 +113,8 @@ def _with_meetings(
         raise InvalidDates("no meeting would be left")
     calendar = current.calendar
     assert calendar is not None, "only a term with dates has meetings that ended"
-    series, later = Series.of(former.requirements, calendar), Series.of(current.requirements, calendar)
+    series = Series.of(former.requirements, calendar)
+    later = Series.of(current.requirements, calendar)
     if series.pattern and later.pattern:
         series = _with_pattern_during(series, later, period)
     if not all(series.meets_on(meeting.day) for meeting in meetings):  # one took place during a break

@@ -154,10 +154,12 @@ def _periods_of(all_spans: tuple[Span, ...]) -> tuple[Period, ...]:
 def _apply_set_operation(
     left: tuple[Span, ...], right: tuple[Span, ...], operation: Callable[[Weeks, Weeks], Weeks]
 ) -> Times:
-    left_changes, right_changes = _weeks_by_boundary(left), _weeks_by_boundary(right)
+    left_changes = _weeks_by_boundary(left)
+    right_changes = _weeks_by_boundary(right)
     spans, left_weeks, right_weeks = [], 0, 0
     for start, end in pairwise(sorted(left_changes.keys() | right_changes.keys())):
-        left_weeks, right_weeks = left_changes.get(start, left_weeks), right_changes.get(start, right_weeks)
+        left_weeks = left_changes.get(start, left_weeks)
+        right_weeks = right_changes.get(start, right_weeks)
         spans.append((start, end, operation(left_weeks, right_weeks)))
     return Times(_merge_spans(spans))
 

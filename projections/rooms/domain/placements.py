@@ -132,7 +132,9 @@ def reschedule_placements(placements: Placements, before: Hours, after: Hours) -
     """
     if before == after:
         return placements
-    old_times, new_times, unchanged_times = Times.of(before), Times.of(after), unchanged_meetings(before, after)
+    old_times = Times.of(before)
+    new_times = Times.of(after)
+    unchanged_times = unchanged_meetings(before, after)
     adjusted_placements = (
         placement._replace(times=new_times if placement.times == old_times else placement.times & unchanged_times)
         for placement in placements

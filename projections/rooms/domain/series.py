@@ -211,7 +211,8 @@ class Series:
     def with_pattern(self, spans: Iterable[Span]) -> Series:
         """Replace the pattern. Exceptions follow their meetings, and a moved meeting without a partner is added."""
         series = replace(self, pattern=merged_spans(spans))
-        exceptions, added = {}, set(self.added)
+        exceptions = {}
+        added = set(self.added)
         for original, successor in self.match_exceptions_to(series).items():
             actual = self.exceptions[original]
             if successor is not None:
@@ -249,7 +250,8 @@ class Series:
         regular: dict[Occurrence, Occurrence] = {}
         for week in each_week(ALL_WEEKS) if self.pattern != old.pattern else ():
             regular |= self._regular_predecessors(old, week)
-        old_meetings, originals = set(old.meetings), self.moved_meetings
+        old_meetings = set(old.meetings)
+        originals = self.moved_meetings
         actual: dict[Occurrence, Occurrence] = {}
         for meeting in self.meetings:
             if meeting in old_meetings:
@@ -266,7 +268,8 @@ class Series:
         def in_week(spans: Iterable[Span]) -> list[Occurrence]:
             return self.occurrences((start, end, weeks & week) for start, end, weeks in spans)
 
-        old_meetings, meetings = in_week(old.pattern), in_week(self.pattern)
+        old_meetings = in_week(old.pattern)
+        meetings = in_week(self.pattern)
         sources = {meeting: source for source, meeting in pair_meetings(old_meetings, meetings).items()}
         # New hours may begin in the middle of a week, whose meetings must be paired like those of later weeks.
         usual_pairs = pair_meetings(in_week(spans_of(old.latest_hours)), in_week(spans_of(self.latest_hours)))
@@ -315,7 +318,9 @@ class Series:
         self, removed: Mapping[Occurrence, Occurrence], meetings: Iterable[Occurrence]
     ) -> Series:
         """Add meetings in the place of those that were just removed, which are given with their original times."""
-        exceptions, added, cancelled_dates = dict(self.exceptions), set(meetings), set(self.cancelled_dates)
+        exceptions = dict(self.exceptions)
+        added = set(meetings)
+        cancelled_dates = set(self.cancelled_dates)
         if added.intersection(self.meetings):
             raise MeetingsOverlap("the request already meets at one of the new times")
         for old, new in pair_meetings(removed, sorted(added)).items():
@@ -378,7 +383,8 @@ class Series:
 
 def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[Occurrence, Occurrence]:
     """Pair old with new meetings one to one: on the same day by the nearest start, then the rest in order."""
-    unpaired_old, unpaired_new = set(old), set(new)
+    unpaired_old = set(old)
+    unpaired_new = set(new)
     candidates = product(sorted(unpaired_old), sorted(unpaired_new))
     same_day = [(left, right) for left, right in candidates if left.day == right.day]
     pairs = {}

@@ -17,7 +17,8 @@ def without_dates(requirements: Requirements) -> Requirements:
 
 def with_series(stated: Requirements, series: Series) -> Requirements:
     """Return requirements with the schedule of `series`. `stated` has its first day, last day and weeks."""
-    spans, dates = series.to_schedule(), series.irregular_meetings
+    spans = series.to_schedule()
+    dates = series.irregular_meetings
     if not spans:
         raise InvalidDates(f"there would be no meeting{stated.times_suffix}")
     if series.skips_breaks or not dates:

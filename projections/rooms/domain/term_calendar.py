@@ -65,7 +65,8 @@ class InvalidCalendar(InvalidDates):
 
     def __init__(self, code: str, **values: object) -> None:
         super().__init__(_CALENDAR_PROBLEMS[code].format(**values))
-        self.code, self.values = code, values
+        self.code = code
+        self.values = values
 
 
 class Break(NamedTuple):

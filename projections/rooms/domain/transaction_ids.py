@@ -72,7 +72,8 @@ def decode_lookup_key(key: bytes, long_ids: Mapping[bytes, str]) -> tuple[int, s
 
     The key of a long request id contains only a digest; `long_ids` maps such keys to their ids.
     """
-    faculty_id, id_bytes = int.from_bytes(key[1:5], "big"), key[5:]
+    faculty_id = int.from_bytes(key[1:5], "big")
+    id_bytes = key[5:]
     if not key[0]:
         return faculty_id, id_bytes
     return faculty_id, long_ids[key] if has_digest(key) else id_bytes.decode()

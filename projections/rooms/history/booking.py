@@ -49,7 +49,10 @@ class Booking:
     )  # fmt: skip
 
     def __init__(self, history: RequestColumns, row: int, seq: int) -> None:
-        self.history, self.row, self.seq, self.number = history, row, seq, history.decided[row]
+        self.history = history
+        self.row = row
+        self.seq = seq
+        self.number = history.decided[row]
         self.faculty_id, self.program_id, self.sent_program = history.askers.values[history.asker[row]]
         if self.sent_program == EVENTS_PROGRAM:
             self.sent_program = shown_program(EVENTS_PROGRAM, history.parameters_at(row, 0).fit or ANY)

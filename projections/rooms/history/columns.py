@@ -327,7 +327,8 @@ class RequestColumns:
 
     def rows_with_id(self, transaction_id: str) -> Iterator[int]:
         """Yield the row indexes of all requests with this transaction id."""
-        key, offset = request_id_key(request_id_of(transaction_id)), -1
+        key = request_id_key(request_id_of(transaction_id))
+        offset = -1
         while (offset := self._request_keys.find(key, offset + 1)) >= 0:
             if offset % KEY_BYTES == 0:
                 yield offset // KEY_BYTES
@@ -543,7 +544,8 @@ class RequestColumns:
 
     def deadline_us(self, row: int) -> int:
         """Return the log time by which a proposal must be answered, including extensions for server outages."""
-        decided_seq, hold_us = self.decided[row], self.parameters_of(row).hold_ms * 1_000
+        decided_seq = self.decided[row]
+        hold_us = self.parameters_of(row).hold_ms * 1_000
         extension_us = self._total_extension_us(self.answered[row] or self.seq) - self._total_extension_us(decided_seq)
         return self.ts_us(decided_seq) + hold_us + extension_us
 

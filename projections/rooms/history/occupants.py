@@ -41,7 +41,8 @@ class RoomOccupants(RequestColumns):
     def is_occupying(self, holder: OccupiedRoom, seq: int, hours: Hours) -> bool:
         """Return whether an occupant kept a request for `hours` from getting its room after event `seq`."""
         parameters = self.parameters_at(holder.row, seq)
-        occupant_hours, calendar = (parameters.fit or ANY).times, self.terms[parameters.term].calendar_at(seq)
+        occupant_hours = (parameters.fit or ANY).times
+        calendar = self.terms[parameters.term].calendar_at(seq)
         if not hours or (calendar is None and holder.row not in self.versions):
             return hours_overlap(occupant_hours, hours)
         times = (
@@ -122,7 +123,8 @@ class RoomOccupants(RequestColumns):
 
     def occupant_marks(self, term: TermRoomHistory, position: int, seq: int) -> list[int]:
         """Return the occupants of one room after event `seq` as marks (see `TermRoomHistory`), oldest first."""
-        proposal_marks, ended_seqs = term.given.get(position, ()), self.ended
+        proposal_marks = term.given.get(position, ())
+        ended_seqs = self.ended
         end = len(proposal_marks) if seq >= self.seq else bisect_left(proposal_marks, 2 * self.row_count_until(seq))
         reassignments: Sequence[RoomReassignment] = term.moved.get(position, ())
         if reassignments:

@@ -186,7 +186,8 @@ class RequestHistory(HistoryLookups):
 
     def _apply_directory_event(self, record: DirectoryEvent) -> dict[str, Any]:
         """Apply an event and return its summary. It names the grants, because the directory forgets revoked ones."""
-        summary, grants = public_fields(record), self.directory.grants
+        summary = public_fields(record)
+        grants = self.directory.grants
         if isinstance(record, LinkRedeemed | GrantsRevoked):
             grant_ids = record.grant_ids if isinstance(record, GrantsRevoked) else (record.grant_id,)
             summary["names"] = tuple(grants[each].name if each in grants else each for each in grant_ids)
@@ -198,7 +199,9 @@ class RequestHistory(HistoryLookups):
 
     def _add_request(self, entry: LogEntry, record: Any) -> int:
         """Add a request to the history for a Reserved or Denied event, and return its row index."""
-        row, request_id, is_held = len(self.decided), entry.request_id, type(record) is events.Reserved
+        row = len(self.decided)
+        request_id = entry.request_id
+        is_held = type(record) is events.Reserved
         faculty_id, program_id, term_number, classrooms, labs, partial, policy = record[:7]
         term, hold_ms = self._term_names[term_number], record.hold_ms if is_held else 0
         self.decided.append(self.seq)
@@ -339,7 +342,8 @@ class RequestHistory(HistoryLookups):
         term.shared.update(
             placement.room for placement in placements if requirements.times or placement.times != ALWAYS
         )
-        old_marks, new_marks = _occupant_marks_of(term, row, old_placements), _occupant_marks_of(term, row, placements)
+        old_marks = _occupant_marks_of(term, row, old_placements)
+        new_marks = _occupant_marks_of(term, row, placements)
         return [
             (room, RoomReassignment(self.seq, mark, (room, mark) in new_marks))
             for room, mark in sorted(old_marks ^ new_marks)

@@ -41,7 +41,10 @@ class BookingChanges:
     def __init__(
         self, dry_run: DryRun, term: str, preview: ListPreview, rows: list[PreviewRow], comparison: ListComparison
     ) -> None:
-        self._dry_run, self._term, self._preview, self._rows = dry_run, dry_run.term(term), preview, rows
+        self._dry_run = dry_run
+        self._term = dry_run.term(term)
+        self._preview = preview
+        self._rows = rows
         self._comparisons = [*comparison.rows, *comparison.remainders]
         self._handovers = comparison.handovers
         self._meeting_edits = comparison.meeting_edits
@@ -53,8 +56,10 @@ class BookingChanges:
             for each in row.former
         }
         # What remains to be done, by the index of its row:
-        self._amendments, self._moves = dict(comparison.origin_updates), dict[int, NamedRoomMove]()
-        self._exchanges, self._row_count = list(comparison.exchanges), len(comparison.rows)
+        self._amendments = dict(comparison.origin_updates)
+        self._moves = dict[int, NamedRoomMove]()
+        self._exchanges = list(comparison.exchanges)
+        self._row_count = len(comparison.rows)
         self._settled_denials = comparison.settled_denials
         self._grown: list[Amendment] = []
         self._displaced: list[int] = []
@@ -132,7 +137,8 @@ class BookingChanges:
 
     def _seat_grown_classes(self) -> None:
         """Repeat each new enrollment that found no larger room, if a later step has freed one."""
-        catalog, remaining = self._term.catalog, date_scope(self._term.calendar, self._dry_run.since).times
+        catalog = self._term.catalog
+        remaining = date_scope(self._term.calendar, self._dry_run.since).times
         grown, self._grown, free_rooms = self._grown, [], FreeRooms(self._term)
         for amendment in grown:
             booking = self._dry_run.booking(*amendment[:2])
@@ -195,7 +201,9 @@ class BookingChanges:
             changes = change_rooms(self._dry_run, self._term, {index: self._moves[index] for index in indexes})
             self._steps += changes.corrections
             for index in changes.moved:
-                row, move, booking = self._rows[index], self._moves.pop(index), self._comparisons[index].booking
+                row = self._rows[index]
+                move = self._moves.pop(index)
+                booking = self._comparisons[index].booking
                 if booking is not None and not row.is_amended:  # only now does the row count as changed
                     former = self._superseded[index]
                     self._rows[index] = row._replace(

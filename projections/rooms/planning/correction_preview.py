@@ -50,7 +50,8 @@ def preview_change(
     # A preview has no log time by which to check a grant, so only the sender's role is kept.
     sender = command.attribution and Attribution(command.attribution.name, role=command.attribution.role)
     now = now or (None if today is None else Moment(today, 0))
-    decision, state = machine.decide_at(command._replace(attribution=sender), 0, now), machine.inventory
+    decision = machine.decide_at(command._replace(attribution=sender), 0, now)
+    state = machine.inventory
     states = dict(changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
     effects = {
         key: effect_between(old_booking, new_booking, today) for key, (old_booking, new_booking) in states.items()

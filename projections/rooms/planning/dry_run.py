@@ -50,9 +50,13 @@ class DryRun:
     """
 
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
-        self._machine, self._seq, self._now_us, self.faculties = machine, seq, now_us, faculties
+        self._machine = machine
+        self._seq = seq
+        self._now_us = now_us
+        self.faculties = faculties
         self._program_ids: dict[tuple[int, str], int] = {}
-        self._next_program_id, self.since = ID_MAX, ""
+        self._next_program_id = ID_MAX
+        self.since = ""
         self.role = ""
         """The role in which commands are decided in a term with rules. By default, their actors imply it."""
         self.moved: set[tuple[int, str]] = set()
@@ -94,7 +98,8 @@ class DryRun:
 
     def stored_result(self, request: ImportedRequest, outcome: TransactionOutcome | None = None) -> Result:
         """Return what a retry of a finished request would get. Pass its `outcome` if that is at hand."""
-        outcome, today = outcome or self.outcome(request), self._machine.settings.today
+        outcome = outcome or self.outcome(request)
+        today = self._machine.settings.today
         assert outcome is not None
         result = result_of(self.state, request.transaction_id, request.faculty_id, outcome)
         if outcome.now is not None and today is not None:

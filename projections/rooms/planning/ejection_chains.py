@@ -63,7 +63,9 @@ class _Chain:
     """One search, limited to ATTEMPTS_MAX. `unmoved` holds the existing allocations that are in their own rooms."""
 
     def __init__(self, assignment: Assignment, unmoved_sections: int) -> None:
-        self._assignment, self._unmoved_sections, self._attempt_count = assignment, unmoved_sections, 0
+        self._assignment = assignment
+        self._unmoved_sections = unmoved_sections
+        self._attempt_count = 0
 
     def place(self, pending: Sequence[int], placed_sections: int, moves: int, displaced: int) -> bool:
         """Find rooms for all `pending` sections, or change nothing and return False.
@@ -100,7 +102,8 @@ class _Chain:
         options = [(0, 0, room) for room in positions_in(free_rooms)][:FREE_ROOMS_TRIED]
         for room in positions_in(assignment.problem.candidates[section] & ~free_rooms if displaced else 0):
             blockers = assignment.blockers(section, room)
-            moved_count, displaced_count = (blockers & self._unmoved_sections).bit_count(), blockers.bit_count()
+            moved_count = (blockers & self._unmoved_sections).bit_count()
+            displaced_count = blockers.bit_count()
             if moved_count <= moves and displaced_count <= displaced and not blockers & placed_sections:
                 options.append((moved_count, displaced_count, room))
         return sorted(options)

@@ -21,7 +21,8 @@ def add_held_rooms(dry_run: DryRun, term: Term, rows: list[PreviewRow]) -> None:
     requests = PendingRequests(dry_run.state, term)
     if not requests:
         return
-    free_rooms, remaining_times = FreeRooms(term), date_scope(term.calendar, dry_run.since).times
+    free_rooms = FreeRooms(term)
+    remaining_times = date_scope(term.calendar, dry_run.since).times
     for index, row in enumerate(rows):
         # Only the refusal of a change can tell the section's own meetings from other obstacles.
         held_room = HeldRoom.from_reason(row.result.reason)

@@ -54,7 +54,8 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]
 
     The same correction records the room in the origin, so a move that fails is tried again by the next import.
     """
-    rows, changes = dict[int, RowAmendment](), dict[Amendment, list[Change]]()
+    rows = dict[int, RowAmendment]()
+    changes = dict[Amendment, list[Change]]()
     for index, (request, room, amendment, only_from) in moves.items():
         booking = dry_run.booking(*request.key)
         remaining = booking.meetings & date_scope(term.calendar, dry_run.since).times
@@ -90,7 +91,8 @@ def return_to_former_rooms(
     dry_run: DryRun, term: Term, row: PreviewRow, former: Sequence[BookingState]
 ) -> list[CorrectPlacements]:
     """Move a new booking to the room of one that it replaced, if that is free. Return the corrections."""
-    request, new = row.wish, dry_run.booking(*row.wish.key)
+    request = row.wish
+    new = dry_run.booking(*row.wish.key)
     if sum(request.room_counts) != 1 or not new.requirements.hours or any(each.field == ROOMS for each in row.changes):
         return []
     if request.is_spread and len(new.placements) > 1:
@@ -136,7 +138,8 @@ def move_while_open(dry_run: DryRun, term: Term, move: NamedRoomMove) -> list[Co
 
 def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:
     """Return the rows whose new rooms are taken even if all these rows leave their old ones."""
-    free_rooms, remaining_times = FreeRooms(term), date_scope(term.calendar, dry_run.since).times
+    free_rooms = FreeRooms(term)
+    remaining_times = date_scope(term.calendar, dry_run.since).times
     catalog, moves = term.catalog, []
     for index, row_changes in changes.items():
         if not (row_changes and row_changes[0].to):

@@ -76,7 +76,9 @@ class ListComparison:
         options: ImportOptions,
         context: ListContext,
     ) -> None:
-        self._options, self._context, self._term = options, context, term
+        self._options = options
+        self._context = context
+        self._term = term
         self._is_term_over = is_term_over(term.calendar, options.since)
         replaces = bool(options.replaces)
         self._merger = merger = RowMerger(

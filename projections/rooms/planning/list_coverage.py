@@ -25,7 +25,8 @@ class ListCoverage:
     """
 
     def __init__(self, requests: Sequence[ImportedRequest], rows: Sequence[ListRow], context: ListContext) -> None:
-        self._rows, self._context = rows, context
+        self._rows = rows
+        self._context = context
         self.faculty_ids = {request.faculty_id for request in requests}
         self.faculty_ids.update(faculty_id for request in requests for faculty_id, _ in request.members)
         self._crns_by_roomless_section = defaultdict[tuple[int | None, str], set[str]](set)

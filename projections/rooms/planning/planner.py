@@ -56,7 +56,8 @@ def plan_rooms(
       (by index) or allocation (by faculty id and transaction id).
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
-    allocations, reporter = movable_allocations(state, term, since), _ProgressReporter(out_of_time, progress)
+    allocations = movable_allocations(state, term, since)
+    reporter = _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, assigned_ignoring_order = planner.search()
     is_crowded = any(0 < term.catalog.rooms[each.room].seats < each.section.fit.seats for each in allocations)
@@ -65,7 +66,8 @@ def plan_rooms(
     else:
         has_time = partial(reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
         improve_assignment(assignment, allocations, has_time)
-    problem, assigned_count = assignment.problem, _assigned_count(assignment)
+    problem = assignment.problem
+    assigned_count = _assigned_count(assignment)
 
     ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     moves = [
@@ -96,8 +98,10 @@ class _ProgressReporter:
     """Reports progress, and remembers whether the time has run out."""
 
     def __init__(self, out_of_time: Callable[[], bool], progress: Progress) -> None:
-        self._is_out_of_time, self._on_progress = out_of_time, progress
-        self._assigned_count, self.timed_out = 0, False
+        self._is_out_of_time = out_of_time
+        self._on_progress = progress
+        self._assigned_count = 0
+        self.timed_out = False
 
     def report(self, phase: Phase, assigned: int) -> None:
         """Report the most sections that have had a room so far."""
@@ -122,8 +126,11 @@ class _Planner:
         ignore_order: bool,
         reporter: _ProgressReporter,
     ) -> None:
-        self._term, self._sections, self._movable_allocations = term, sections, movable
-        self._ignore_order, self._reporter = ignore_order, reporter
+        self._term = term
+        self._sections = sections
+        self._movable_allocations = movable
+        self._ignore_order = ignore_order
+        self._reporter = reporter
         self._problem = PlanningProblem(TermRooms(term), sections, ())
         self._rooms_without_plan = self._assign_in_list_order()
         self.served_in_order = sum(1 << section for section in self._rooms_without_plan)
@@ -170,7 +177,8 @@ class _Planner:
         """Improve the rooms and seat crowded classes, until planning again would move nothing. See `plan_rooms`."""
         problem, ids = self._build_problem_with_moves, self._term.catalog.ids
         assignment = Assignment(problem, (problem.homes | dict(enumerate(assignment.rooms))).items())
-        pinned, names = 0, {index: named_rooms.get(index) for index in self._list_order}
+        pinned = 0
+        names = {index: named_rooms.get(index) for index in self._list_order}
         for index, (section, transaction_id, room, *_) in enumerate(self._movable_allocations, len(self._sections)):
             names[index] = named_rooms.get((section.faculty_id, transaction_id))
             if section.fit.headcount or (section.faculty_id, transaction_id, ids[room]) in over_capacity:
@@ -197,7 +205,8 @@ class _Planner:
 
     def _assign_in_list_order(self) -> Mapping[int, int]:
         """Return the room of each section that gets one without a plan. The time limit does not cut this short."""
-        rooms, rooms_by_section = TermRooms(self._term), {}
+        rooms = TermRooms(self._term)
+        rooms_by_section = {}
         for index, section in enumerate(self._sections):
             if (position := rooms.best_fit(section)) is not None:
                 rooms.take(section, position)

@@ -49,7 +49,8 @@ class ImportPreview:
     """
 
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
-        self._dry_run, self._seq = DryRun(machine, seq, now_us, faculties), seq
+        self._dry_run = DryRun(machine, seq, now_us, faculties)
+        self._seq = seq
 
     def preview_rows(
         self, wishes: Sequence[ImportedRequest], term: str, *, again: bool = False, replaces: bool = False
@@ -116,7 +117,8 @@ class ImportPreview:
         earlier: ListPreview | None = None,
     ) -> ListPreview:
         """Decide the requests in the order in which they will be sent."""
-        dry_run, open_term = self._dry_run, self._dry_run.term(term)
+        dry_run = self._dry_run
+        open_term = self._dry_run.term(term)
         if open_term.rules is not None:
             dry_run.role = OPERATOR_ROLE if context.is_operator and not options.by_faculty else FACULTY_ROLE
             if open_term.rules.locks_past_for(dry_run.role):
@@ -198,7 +200,8 @@ class ImportPreview:
         # These go first, because any other request could take their rooms.
         kept_indexes = self._keep_rooms(rows, new_indexes, term, options.over_capacity)
         spread_indexes = [] if options.in_order else _spread_rows_in_order(rows, set(new_indexes) - set(kept_indexes))
-        preview, set_aside = preview._replace(last=spread_indexes), {*kept_indexes, *spread_indexes}
+        preview = preview._replace(last=spread_indexes)
+        set_aside = {*kept_indexes, *spread_indexes}
         sent_indexes, new_indexes = (sorted(set(part) - set_aside) for part in (sent_indexes, new_indexes))
         section_indexes = []
         for index in () if options.in_order else new_indexes:
@@ -277,7 +280,8 @@ class ImportPreview:
                 rooms_by_program[program] += sum(map(len, (result.classrooms, result.labs, result.mobile)))
 
     def _count_crowded(self, term: Term) -> int:
-        outcomes, rooms = self._dry_run.state.confirmed_outcomes(term), term.catalog.rooms
+        outcomes = self._dry_run.state.confirmed_outcomes(term)
+        rooms = term.catalog.rooms
         keys = (
             key
             for key, each in outcomes
@@ -297,7 +301,8 @@ class ImportPreview:
         requirements, placements = self._dry_run.state.placements(key)
         if not requirements.hours and listed is not None and outcome.now is None:
             requirements = listed
-        rooms, remaining = term.catalog.rooms, date_scope(term.calendar, self._dry_run.since).times
+        rooms = term.catalog.rooms
+        remaining = date_scope(term.calendar, self._dry_run.since).times
         if requirements.headcount and (lacking := union(self._unseated_people(key, term).values())):
             return [rooms[room].id for room, times, _ in placements if times.overlaps(lacking)]
         return [
@@ -312,7 +317,8 @@ class ImportPreview:
         self, term: Term, outcomes: Outcomes
     ) -> tuple[Counter[tuple[int, int]], Mapping[TransactionKey, int]]:
         """Count the allocated and held rooms of each program, and of each transaction."""
-        by_program, by_transaction = Counter[tuple[int, int]](), {}
+        by_program = Counter[tuple[int, int]]()
+        by_transaction = {}
         for key, outcome in outcomes:
             if not outcome.released_seq:
                 by_transaction[key] = len(outcome.positions)
@@ -326,7 +332,8 @@ class ImportPreview:
 
     def _plan(self, preview: ListPreview, term: str, planner: _Planner) -> ListPreview:
         """Add a plan for the preview's sections, and apply its moves. If they are refused, plan without moves."""
-        state, open_term = self._dry_run.state, self._dry_run.term(term)
+        state = self._dry_run.state
+        open_term = self._dry_run.term(term)
         requests = [preview.rows[index].wish for index in preview.sections]
         sections = [
             Section(
@@ -352,7 +359,8 @@ class ImportPreview:
         if moves:
             changes = tuple(move.change for move in moves)
             if (refusal := self._dry_run.correct(term, changes=changes)) is not None:
-                plan, moves = planner(state, open_term, sections, move=False, since=self._dry_run.since), []
+                plan = planner(state, open_term, sections, move=False, since=self._dry_run.since)
+                moves = []
                 preview = preview._replace(moves_refused=refusal.reason)
         may_move = not preview.is_term_over and any(allocation.hours for allocation in state.allocations(open_term))
         return preview._replace(plan=plan, moves=moves, may_move=may_move)

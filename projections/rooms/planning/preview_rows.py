@@ -39,7 +39,10 @@ class RowPreparer:
     """
 
     def __init__(self, dry_run: DryRun, term: Term, options: ImportOptions, history: ImportHistory) -> None:
-        self._dry_run, self._term, self._options, self._withdrawn_seqs = dry_run, term, options, history.withdrawn
+        self._dry_run = dry_run
+        self._term = term
+        self._options = options
+        self._withdrawn_seqs = history.withdrawn
         self._rooms_by_label = catalog_index(term.catalog).labelled
         self.retried: dict[int, PreviewRow] = {}
 
@@ -83,7 +86,8 @@ class RowPreparer:
         return change._replace(before=names.get(change.before, change.before), after=names[change.after])
 
     def describe_unpaired(self, booking: TermBooking) -> UnpairedBooking:
-        request, rooms = booking.request, booking.rooms(self._term, self._options.since)
+        request = booking.request
+        rooms = booking.rooms(self._term, self._options.since)
         return UnpairedBooking(
             request.transaction_id,
             request.faculty_id,
@@ -193,7 +197,9 @@ class RowPreparer:
 
     def _as_new_request(self, row: PreviewRow, first_day: date | None) -> PreviewRow:
         """Give a section an unused id and the meetings that the primary will book, and drop unknown preferences."""
-        request, calendar, since = self._dry_run.with_unused_id(row.wish), self._term.calendar, self._dry_run.since
+        request = self._dry_run.with_unused_id(row.wish)
+        calendar = self._term.calendar
+        since = self._dry_run.since
         requirements = request.fit or ANY
         missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:

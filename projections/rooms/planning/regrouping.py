@@ -61,7 +61,9 @@ class Regrouping:
         may_change: Callable[[ListRow, TermBooking], bool],
         is_complete: Callable[[Section], bool],
     ) -> None:
-        self._ids, self._may_change, self._is_complete = ids, may_change, is_complete
+        self._ids = ids
+        self._may_change = may_change
+        self._is_complete = is_complete
         self._listed = {section for row in all_rows for section in sections_of(row)}
         self._faculty_ids = {faculty_id for faculty_id, _ in self._listed}
         # An interrupted import has requested some parts of a replacement already.
@@ -167,7 +169,8 @@ class Regrouping:
                     continue
             elif not (booking.is_active or booking.has_origin):
                 continue
-            gained, lost = self._meetings_without_partner(row), self._meetings_without_partner(booking)
+            gained = self._meetings_without_partner(row)
+            lost = self._meetings_without_partner(booking)
             if gained.overlaps(lost) and _is_same_kind(row, booking):
                 self._link(row, booking)
 
@@ -226,7 +229,8 @@ def sections_of(item: _Item) -> list[Section]:
 
 def connected_groups(keys_by_member: Mapping[_Member, Collection[Hashable]]) -> Iterator[list[_Member]]:
     """Yield the groups of members that common keys connect."""
-    members_by_key, seen = defaultdict[Hashable, list[_Member]](list), set[_Member]()
+    members_by_key = defaultdict[Hashable, list[_Member]](list)
+    seen = set[_Member]()
     for member, keys in keys_by_member.items():
         for key in keys:
             members_by_key[key].append(member)

@@ -35,7 +35,10 @@ class ReplacementTrial:
         first_day: date | None,
         handovers: Mapping[int, Mapping[Occurrence, int]],
     ) -> None:
-        self._dry_run, self._term, self._rows, self._first_day = dry_run, term, rows, first_day
+        self._dry_run = dry_run
+        self._term = term
+        self._rows = rows
+        self._first_day = first_day
         self._handed_over = defaultdict[int, set[Occurrence]](set)
         for holders in handovers.values():
             for meeting, index in holders.items():

@@ -19,7 +19,8 @@ class ReleasedSections:
     """The released bookings of a term, by the names and the row id of their sections."""
 
     def __init__(self, bookings: Iterable[TermBooking], term: Term, history: ImportHistory, row_ids: RowIds) -> None:
-        self._term, self._row_ids = term, row_ids
+        self._term = term
+        self._row_ids = row_ids
         self._bookings_by_key = defaultdict[Hashable, list[TermBooking]](list)
         for booking in bookings:
             # A booking that was undone or made by hand matters only if it has met.

@@ -44,7 +44,8 @@ def improve_assignment(assignment: Assignment, fixed: Iterable[MovableAllocation
     exchanges.changed.update(sections)
     for _ in range(PASSES_MAX):
         # Displacing others is costly to try, and rarely succeeds for a section that the last pass left in place.
-        recently_moved, exchanges.changed = exchanges.changed, set()
+        recently_moved = exchanges.changed
+        exchanges.changed = set()
         exchanges.random.shuffle(sections)
         for section in sections:
             if not goes_on():
@@ -79,9 +80,11 @@ class _Exchanges:
     """
 
     def __init__(self, assignment: Assignment, fixed: Iterable[MovableAllocation]) -> None:
-        self._assignment, self._problem = assignment, assignment.problem
+        self._assignment = assignment
+        self._problem = assignment.problem
         problem = assignment.problem
-        self.random, self.total = Random(0), 0
+        self.random = Random(0)
+        self.total = 0
         self.changed: set[int] = set()
         self._undo_log: list[tuple[int, int]] = []
         self._pinned_sections = assignment.unmoved_allocations()

@@ -78,8 +78,11 @@ class RowMerger:
     def __init__(
         self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool, is_activated: bool = False
     ) -> None:
-        self._term, self._effective_from, self._is_activated = term, since, is_activated
-        self._completes_details, self._corrects_rounding = completes_details, corrects_rounding
+        self._term = term
+        self._effective_from = since
+        self._is_activated = is_activated
+        self._completes_details = completes_details
+        self._corrects_rounding = corrects_rounding
         self.instructors = RowInstructors(term.calendar, since)
 
     def is_unchanged(self, row: ListRow, booking: TermBooking) -> bool:
@@ -160,7 +163,9 @@ class RowMerger:
         return self._differing_fields(row, booking, booking.origin) if is_older_import else []
 
     def _differing_fields(self, row: ListRow, booking: TermBooking, old: Origin) -> list[str]:
-        request, new, fields = row.request, row.origin, list[str]()
+        request = row.request
+        new = row.origin
+        fields = list[str]()
         room_counts = old.room_counts or booking.request.room_counts
         states_accounts = bool(new.accounts) if request.stated is None else ACCOUNTS in request.stated
         if states_accounts and new.accounts != old.accounts:
@@ -177,7 +182,8 @@ class RowMerger:
         if new.needs != old.needs and request.has_stated_field(NEEDS):
             fields.append(NEEDS)
         if new.details != old.details:
-            new_details, old_details = dict(new.details), dict(old.details)
+            new_details = dict(new.details)
+            old_details = dict(old.details)
             for name in sorted(new_details.keys() | old_details.keys()):
                 is_stated = name in new_details or DETAILS + name in (request.stated or ())
                 if is_stated and new_details.get(name) != old_details.get(name) and _is_listed_detail(name, booking):
@@ -206,7 +212,8 @@ class RowMerger:
         is_requested_by_hand = bool(booking.origin.room_counts)
         if booking.outcome.now is None and not is_requested_by_hand:
             return set()
-        current, imported = Origin.of(booking.outcome.fit), booking.origin
+        current = Origin.of(booking.outcome.fit)
+        imported = booking.origin
         fields = set(self._differing_times(self._regular_times(booking), imported.times, booking))
         if DATES in fields and not _is_series(current.times):
             fields.add(HOURS)
@@ -455,7 +462,8 @@ class RowMerger:
 
     def describe_regrouping(self, row: ListRow) -> list[FieldChange]:
         """Return how a row differs from the bookings that it replaces. Times and rooms are those of the first one."""
-        first, names = row.former[0], tuple({name: None for booking in row.former for name in booking.names})
+        first = row.former[0]
+        names = tuple({name: None for booking in row.former for name in booking.names})
         fields = [field for field in self.changed_fields(row, first) if field in (HOURS, DATES, ROOM, ROOMS)]
         changes = list(self.describe(row, first, self.pending_fields(row, first, fields)))
         if not changes or any(booking.names != row.names for booking in row.former):

@@ -28,7 +28,8 @@ def add_clashes(
 
     def build(term: Term, key: TransactionKey, outcome: TransactionOutcome) -> TaughtClass:
         fit, program = outcome.fit, state.programs[key[0], outcome.program_id]
-        name, owner = " / ".join((display_name(program, fit), *fit.also)), "" if fit.accounts else state.owner_of(key)
+        name = " / ".join((display_name(program, fit), *fit.also))
+        owner = "" if fit.accounts else state.owner_of(key)
         return TaughtClass(term.name, (key[0], transaction_id_of(key[1])), name, fit, term.calendar, owner)
 
     classes = {}  # by the event that confirmed or denied them

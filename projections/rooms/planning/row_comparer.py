@@ -66,7 +66,11 @@ class RowComparer:
         unpaired: Sequence[TermBooking],
         withdrawn: Collection[TermBooking],
     ) -> None:
-        self._term, self._options, self._context, self._merger, self._pairing = term, options, context, merger, pairing
+        self._term = term
+        self._options = options
+        self._context = context
+        self._merger = merger
+        self._pairing = pairing
         self._is_term_over = is_term_over(term.calendar, options.since)
         self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
         self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
@@ -150,7 +154,8 @@ class RowComparer:
         # The request also succeeds the bookings that were released for an interrupted attempt.
         released = [seq for booking in replaced if booking.is_interrupted for seq in booking.origin.replaces]
         replaces = tuple(dict.fromkeys((*(booking.outcome.seq for booking in replaced), *released)))
-        requirements, origin = row.request.fit or ANY, row.origin._replace(replaces=replaces)
+        requirements = row.request.fit or ANY
+        origin = row.origin._replace(replaces=replaces)
         # A list without accounts removes none, but an ended booking's accounts do not pass to another instructor.
         sources = [each.outcome.fit for each in earlier if each.is_active or not _names_other_instructor(row, each)]
         if sources and not row.request.has_stated_field(ACCOUNTS):
@@ -445,7 +450,8 @@ class RowComparer:
             return comparison
         if comparison.booking is not None:
             return self._release_if_over(row, comparison, sections) if comparison.amendment else comparison
-        calendar, today = self._term.calendar, parse_date(self._options.since)
+        calendar = self._term.calendar
+        today = parse_date(self._options.since)
         assert calendar is not None
         if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
             has_met = any(has_past_meeting(booking.outcome.hours, calendar, today) for booking in comparison.former)

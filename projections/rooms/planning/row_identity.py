@@ -72,7 +72,8 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
 
 
 def _is_typo(name: str, other: str) -> bool:
-    name, other = normalize_name(name), normalize_name(other)
+    name = normalize_name(name)
+    other = normalize_name(other)
     has_same_level = _LEVELS.findall(name) == _LEVELS.findall(other)
     return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
 

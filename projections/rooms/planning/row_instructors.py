@@ -28,7 +28,8 @@ class RowInstructors:
     """Compare and transfer the instructors of the meetings from `since` on."""
 
     def __init__(self, calendar: TermCalendar | None, since: str) -> None:
-        self._calendar, self._since = calendar, since
+        self._calendar = calendar
+        self._since = since
 
     def remaining(self, booking: Requirements) -> tuple[str, ...]:
         """Return the accounts that still have a meeting."""
@@ -55,7 +56,8 @@ class RowInstructors:
             return row
         old_times = instructor_times(carry_instructors(booking, self.resolve(row), self._calendar))
         kept = {account: old_times.pop(account, NEVER) for account in substitutes}
-        substituted, times = union(kept.values()), instructor_times(row)
+        substituted = union(kept.values())
+        times = instructor_times(row)
         # Only those who teach beside a substitute keep such a date, and pass it on to their successors.
         vacated = union(own_times for account, own_times in old_times.items() if account not in times)
         times = {account: times[account] - (substituted - old_times.get(account, vacated)) for account in times}
@@ -86,7 +88,8 @@ class RowInstructors:
 
     def inherit(self, request: Requirements, bookings: Sequence[Requirements]) -> Requirements:
         """Add to a request's instructors those of the bookings that it replaces."""
-        sources, accounts = [request], set(request.accounts)
+        sources = [request]
+        accounts = set(request.accounts)
         for booking in bookings:
             sources.append(carry_instructors(booking, self.resolve(request), self._calendar))
             accounts.update(booking.accounts)

@@ -56,10 +56,15 @@ class RowPairing:
         may_change: _Test,
         is_complete: Callable[[Section], bool] = lambda _section: False,
     ) -> None:
-        self._all_rows, self._is_complete = rows, is_complete
+        self._all_rows = rows
+        self._is_complete = is_complete
         self.absent_members: dict[TermBooking, list[Section]] = {}
-        self._rows, self._bookings, self._list_name = rows, bookings, list_name
-        self._is_unchanged, self._booking_matches_row, self._may_change = is_unchanged, has_values, may_change
+        self._rows = rows
+        self._bookings = bookings
+        self._list_name = list_name
+        self._is_unchanged = is_unchanged
+        self._booking_matches_row = has_values
+        self._may_change = may_change
         self.faculty_ids = {faculty_id for row in rows for faculty_id, _ in sections_of(row)}
         self.paired: set[TermBooking] = set()
         """The bookings that have been matched to a row."""
@@ -398,7 +403,8 @@ class RowPairing:
         if not unpaired:
             return
         successors = _Successors(self._rows, {booking.request.course for booking in self.paired})
-        covered, misread = set[tuple[ListRow, Hashable]](), []
+        covered = set[tuple[ListRow, Hashable]]()
+        misread = []
         for booking in sorted(unpaired, key=lambda booking: -booking.origin.seats):
             by_meeting = successors.candidate_rows(booking)
             if not all(by_meeting.values()):

@@ -61,7 +61,9 @@ class Search:
     """
 
     def __init__(self, assignment: Assignment, required: int, goes_on: Callable[[int], bool]) -> None:
-        self._assignment, self._required_sections, self._should_continue = assignment, required, goes_on
+        self._assignment = assignment
+        self._required_sections = required
+        self._should_continue = goes_on
         self._random = Random(0).random
         self._cached_room_positions = cache(lambda rooms: list(positions_in(rooms)))
         self._placeable_count = sum(map(bool, assignment.problem.candidates))
@@ -76,7 +78,8 @@ class Search:
         stale_steps_max = min(STALE_STEPS_MIN + STALE_STEPS_PER_SECTION * self._placeable_count, STALE_STEPS_MAX)
         excluded_count = excluded.bit_count()
         pending_sections = list(positions_in(assignment.unassigned & ~excluded))
-        fewest_pending, best_rooms = len(pending_sections), list(assignment.rooms)
+        fewest_pending = len(pending_sections)
+        best_rooms = list(assignment.rooms)
         next_check, last_step = self._step_count, self._step_count + stale_steps_max
         while fewest_pending + excluded_count > fewest_unassigned and self._step_count < last_step:
             if self._step_count >= next_check:
@@ -93,7 +96,8 @@ class Search:
             assignment.commit()
             pending_sections[index : index + 1] = dropped_sections
             if len(pending_sections) < fewest_pending:
-                fewest_pending, best_rooms = len(pending_sections), list(assignment.rooms)
+                fewest_pending = len(pending_sections)
+                best_rooms = list(assignment.rooms)
                 last_step = self._step_count + stale_steps_max
         assignment.restore(best_rooms)
 
@@ -166,7 +170,8 @@ class Search:
                 return ()
             return (only_blocker,)
 
-        savepoint, evicted_sections = assignment.savepoint(), []
+        savepoint = assignment.savepoint()
+        evicted_sections = []
         for other in assignment.displace(section, room):
             if free_rooms := assignment.free_rooms(other):
                 assignment.put(other, lowest_set_bit(free_rooms))
@@ -187,8 +192,12 @@ class Search:
         assignment, problem, random = self._assignment, self._assignment.problem, self._random
         slots, candidates = problem.slots, problem.candidates
         rooms = self._cached_room_positions(candidates[section])
-        best_room, only_blocker, fewest_blockers = NO_ROOM, None, len(assignment.rooms)
-        neighbors, users, room_count = problem.neighbors[section], assignment.users, len(rooms)
+        best_room = NO_ROOM
+        only_blocker = None
+        fewest_blockers = len(assignment.rooms)
+        neighbors = problem.neighbors[section]
+        users = assignment.users
+        room_count = len(rooms)
         for _ in range(ROOMS_SAMPLED):
             room = rooms[floor(random() * room_count)]
             blockers = neighbors & users[room]

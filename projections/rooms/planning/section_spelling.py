@@ -33,15 +33,19 @@ def with_known_spellings(
     Spellings that both occur in the file, or both have rooms, denote different sections and are left alone.
     """
     booked_requests = [booking.request for booking in bookings if booking.is_active]
-    listed_names, booked_names = set(map(_section_identity, requests)), set(map(_section_identity, booked_requests))
+    listed_names = set(map(_section_identity, requests))
+    booked_names = set(map(_section_identity, booked_requests))
     if not (listed_names - booked_names and booked_names - listed_names):
         return requests
-    listed, booked = defaultdict[_Name, list[_Name]](list), defaultdict[_Name, list[_Name]](list)
+    listed = defaultdict[_Name, list[_Name]](list)
+    booked = defaultdict[_Name, list[_Name]](list)
     for names, spellings in ((listed_names, listed), (booked_names, booked)):
         for name in names:
             spellings[_spelling_key(*name)].append(name)
     known = {names[0]: booked[key][0] for key, names in listed.items() if len(names) == len(booked[key]) == 1}
-    ids, respelled, booked_keys = TransactionIds(term), [], {request.key for request in booked_requests}
+    ids = TransactionIds(term)
+    respelled = []
+    booked_keys = {request.key for request in booked_requests}
     for request in requests:
         name = _section_identity(request)
         if known.get(name, name) != name and request.key not in booked_keys:

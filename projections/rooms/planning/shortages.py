@@ -39,7 +39,8 @@ def full_slots(assignment: Assignment, catalog: Catalog) -> Sequence[FullSlot]:
 
 def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet) -> FullSlot:
     """Describe a Hall set, with the whole period during which all its sections meet."""
-    members, moment = list(positions_in(hall_set.sections)), problem.slot_times[hall_set.slot]
+    members = list(positions_in(hall_set.sections))
+    moment = problem.slot_times[hall_set.slot]
     member_requirements = [problem.sections[member].fit for member in members]
     common_needs = set.intersection(
         *({normalize_name(need) for need in requirements.needs} for requirements in member_requirements)

@@ -137,7 +137,8 @@ class TermBooking:
 
     def belongs_to(self, name: str, faculty_id: int) -> bool:
         """Return whether one of its names may be this faculty's. Only an origin records those of further names."""
-        index, members = self.names.index(name), self.origin.members
+        index = self.names.index(name)
+        members = self.origin.members
         if index == 0:
             return faculty_id == self.request.faculty_id
         return index >= len(members) or faculty_id == members[index][0]
@@ -221,7 +222,8 @@ def _build_bookings(
     state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
 ) -> list[TermBooking]:
     """Return a booking for each imported request, and for each other confirmed request with meeting times."""
-    bookings, recognizer = [], _OlderImports(state, term, rows)
+    bookings = []
+    recognizer = _OlderImports(state, term, rows)
     amended = history.amended or {}
     for key, outcome in outcomes:
         if term.requests.owner_of(key):  # a requester's booking is no section, whatever its title
@@ -265,7 +267,9 @@ class _OlderImports:
     """Recognize the imported requests that have no origin by their ids, which derive from their content."""
 
     def __init__(self, state: WriteModel, term: Term, rows: Sequence[ImportedRequest]) -> None:
-        self._state, self._term, self._rows = state, term, rows
+        self._state = state
+        self._term = term
+        self._rows = rows
         self._imported_keys = {row.key for row in rows}
         self._preferences_by_course = defaultdict[tuple[int, str], set[tuple[str, ...]]](set)
         self._tried_contents: set[tuple[object, ...]] = set()

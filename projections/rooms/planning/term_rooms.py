@@ -50,7 +50,8 @@ def movable_allocations(state: WriteModel, term: Term, since: str = "") -> Seque
 
     In a running term, each is limited to those meetings, because a move leaves the earlier ones where they are.
     """
-    allocations, scope = [], date_scope(term.calendar, since)
+    allocations = []
+    scope = date_scope(term.calendar, since)
     for key, outcome in state.confirmed_outcomes(term):
         if uses_headcount(outcome.asked_classrooms + outcome.asked_labs):  # its next room must seat everyone too
             outcome = outcome._replace(fit=outcome.fit._replace(seats=max(outcome.fit.seats, outcome.fit.headcount)))
@@ -93,7 +94,8 @@ class TermRooms:
     """A scratch copy of a term's occupancy, without the `vacated` allocations."""
 
     def __init__(self, term: Term, vacated: Iterable[MovableAllocation] = ()) -> None:
-        self.catalog, self.calendar = term.catalog, term.calendar
+        self.catalog = term.catalog
+        self.calendar = term.calendar
         self._catalog_index = catalog_index(term.catalog)
         self._occupancy = FreeRooms(term)
         self._free_rooms_cache: dict[Hours, int] = {}

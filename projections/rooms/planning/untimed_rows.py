@@ -36,7 +36,8 @@ def pair_reinterpreted_rows(
     requests: Sequence[ImportedRequest], bookings: Sequence[TermBooking], state: WriteModel
 ) -> Iterator[tuple[ListRow, TermBooking]]:
     """Pair rows with their list's active bookings if a meaning or a role has given the rows other ids."""
-    listed_keys, active_keys = untimed_keys(requests, state), {booking.request.key for booking in bookings}
+    listed_keys = untimed_keys(requests, state)
+    active_keys = {booking.request.key for booking in bookings}
     by_key = {booking.request.key: booking for booking in bookings if booking.request.key not in listed_keys}
     other_rows = []
     for index, request in enumerate(requests if by_key else ()):

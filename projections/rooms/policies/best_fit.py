@@ -116,7 +116,8 @@ class _RoomPool:
     """Candidate classrooms or labs, grouped by how well they match the request's preferences, best group first."""
 
     def __init__(self, catalog: Catalog, levels: Iterable[int], is_by_seats: bool) -> None:
-        self._room_masks, self._orders_by_seats = catalog.bits, is_by_seats
+        self._room_masks = catalog.bits
+        self._orders_by_seats = is_by_seats
         self._room_masks_by_preference = [level for level in levels if level]
         self._rooms = sum(self._room_masks_by_preference)
         self._room_flags_by_preference_level = [

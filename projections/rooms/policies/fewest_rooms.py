@@ -40,11 +40,13 @@ def rooms_for_headcount(
     """
     if seats_in(catalog, kept) >= people:
         return list(kept)
-    (classrooms, labs), lab_mask = room_counts, catalog_index(catalog).labs
+    classrooms, labs = room_counts
+    lab_mask = catalog_index(catalog).labs
     suitable = available_rooms(catalog, free, fit._replace(seats=max(fit.seats, 1))) & (-1 if labs else ~lab_mask)
     of_own_kind = suitable & lab_mask if labs and not classrooms else suitable
     preferred = of_own_kind & rooms_suitable_for(catalog, Requirements(needs=fit.wishes))
-    positions, kept_rooms = _positions_by_preference(catalog), [catalog.rooms[position] for position in kept]
+    positions = _positions_by_preference(catalog)
+    kept_rooms = [catalog.rooms[position] for position in kept]
     apart = available_rooms(catalog, ~catalog.mask(kept), ANY)
     for mask in dict.fromkeys((preferred, of_own_kind, suitable)):
         if large_enough := mask & rooms_suitable_for(catalog, Requirements(seats=people)):
@@ -117,7 +119,8 @@ def fewest_rooms(catalog: Catalog, candidates: Sequence[Room], people: int, near
         # Leave labs and the largest halls to others, as far as the spare seats allow.
         for index in range(len(rooms)):
             others = rooms[:index] + rooms[index + 1 :]
-            used, missing_seats = sum(spaces[room] for room in others), people - total_seats(others)
+            used = sum(spaces[room] for room in others)
+            missing_seats = people - total_seats(others)
             rooms[index] = next(room for room in area if room.seats >= missing_seats and not spaces[room] & used)
         proposals.append(rooms)
     return min(proposals, key=cost)

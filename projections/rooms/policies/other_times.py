@@ -39,7 +39,8 @@ class TeachingHours:
     """
 
     def __init__(self, in_use: Iterable[Hours], meetings_min: int = 1) -> None:
-        starts, ends = defaultdict[int, list[int]](list), defaultdict[int, list[int]](list)
+        starts = defaultdict[int, list[int]](list)
+        ends = defaultdict[int, list[int]](list)
         for hours in in_use:
             for day, start, end in _meetings_by_day(hours):
                 starts[day].append(start)
@@ -89,7 +90,8 @@ class TeachingHours:
     def _candidate_shifted_hours(self, hours: Hours) -> Iterator[Hours]:
         """Yield the meetings with all of them shifted alike: to start times in use first, then by half hours."""
         original_start = hours[0] % SLOTS_A_DAY
-        hours_by_day, usual_starts = dict(self._hours_by_day), set(self._usual_starts)
+        hours_by_day = dict(self._hours_by_day)
+        usual_starts = set(self._usual_starts)
         for day, start, end in _meetings_by_day(hours):  # a section's own hours are never unusual for it
             _widen(hours_by_day, day, start, end)
             usual_starts.add(start)

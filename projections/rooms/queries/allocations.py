@@ -171,7 +171,8 @@ class AllocationHistory:
     """
 
     def __init__(self, past: RequestHistory, today: date | None = None) -> None:
-        self._history, self._today = past, today
+        self._history = past
+        self._today = today
 
     def all(self) -> Iterator[Allocation]:
         """Yield all allocations, term by term, in the order in which they were confirmed."""
@@ -248,7 +249,8 @@ class AllocationHistory:
 
         Unlike `term_summaries`, a shared room counts once.
         """
-        catalog, selections = self._history.terms[term].catalog, self._allocated_rooms(term)
+        catalog = self._history.terms[term].catalog
+        selections = self._allocated_rooms(term)
 
         def count_single_rooms(positions: set[int]) -> int:
             rooms = [catalog.rooms[position] for position in positions]
@@ -269,7 +271,8 @@ class AllocationHistory:
         totals = {}
         for term_name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
-            selections, closing = self._allocated_rooms(term_name), closed_seq and history.event_summary(closed_seq)
+            selections = self._allocated_rooms(term_name)
+            closing = closed_seq and history.event_summary(closed_seq)
             totals[term_name] = TermSummary(
                 opened=history.ts_us(term.opened_seq),
                 closed=None if closed_seq is None else history.ts_us(closed_seq),
@@ -373,7 +376,8 @@ class AllocationHistory:
         if day is not None and (old_version.placements or new_version.placements):
             if old_version.rooms is not NO_ROOMS and new_version.rooms is not NO_ROOMS:
                 day = first_affected_day(old_version, new_version, day)
-            old_version, new_version = old_version.from_day(day), new_version.from_day(day)
+            old_version = old_version.from_day(day)
+            new_version = new_version.from_day(day)
         change = _UNPLACED if is_unplaced else _classify_change(old_version, new_version)
         step = new_version.step if len(steps) == 1 else _find_causing_step(change, steps)
         return AllocationChange(
@@ -402,7 +406,8 @@ def _mark_ended(allocation: Allocation, state: str, end: BookingStep) -> None:
 def _find_causing_step(change: str, steps: Sequence[tuple[RoomVersion, RoomVersion]]) -> BookingStep:
     """Return the step that best explains the net `change` of several steps; among equals, the last."""
     first, last = steps[0][0], steps[-1][1]
-    new_rooms, amended_fields = set(last.positions) - set(first.positions), first.changed_requirements(last)
+    new_rooms = set(last.positions) - set(first.positions)
+    amended_fields = first.changed_requirements(last)
 
     def relevance(step: tuple[RoomVersion, RoomVersion]) -> tuple[int, ...]:
         before, after = step
@@ -419,7 +424,8 @@ def _find_causing_step(change: str, steps: Sequence[tuple[RoomVersion, RoomVersi
 
 
 def _classify_change(old_version: RoomVersion, new_version: RoomVersion) -> str:
-    old_positions, new_positions = set(old_version.positions), set(new_version.positions)
+    old_positions = set(old_version.positions)
+    new_positions = set(new_version.positions)
     if old_version.rooms is NO_ROOMS or (old_version.fit.is_cancelled and new_positions):
         return ADDED
     if new_version.step.kind == "TermClosed":

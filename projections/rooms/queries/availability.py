@@ -49,7 +49,8 @@ class Availability:
     """
 
     def __init__(self, catalog: Catalog, calendar: TermCalendar | None) -> None:
-        self.catalog, self.calendar = catalog, calendar
+        self.catalog = catalog
+        self.calendar = calendar
         self.other_terms: Sequence[str] = ()
         # Bitmasks of rooms by times. Many sections have the same times, which keeps these small.
         self._used_rooms_by_times: defaultdict[Times, int] = defaultdict(int)
@@ -87,10 +88,8 @@ class Availability:
 
     def free_rooms_on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""
-        used_by_hour, closed_by_hour = (
-            self._room_masks_by_hour(self._used_rooms_by_times, day),
-            self._room_masks_by_hour(self._closed_rooms_by_times, day),
-        )
+        used_by_hour = self._room_masks_by_hour(self._used_rooms_by_times, day)
+        closed_by_hour = self._room_masks_by_hour(self._closed_rooms_by_times, day)
         free = [
             self.catalog.every & ~(used_rooms | closed_rooms)
             for used_rooms, closed_rooms in zip(used_by_hour, closed_by_hour, strict=True)
@@ -116,7 +115,8 @@ class Availability:
 
     def _room_masks_by_hour(self, rooms_by_times: Mapping[Times, int], day: date) -> list[int]:
         week = ALL_WEEKS if self.calendar is None else week_mask([self.calendar.week_of(day)])
-        midnight, rooms_by_hour = day.weekday() * SLOTS_A_DAY, [0] * 24
+        midnight = day.weekday() * SLOTS_A_DAY
+        rooms_by_hour = [0] * 24
         for times, rooms in rooms_by_times.items():
             for start, end, weeks in times.spans:
                 if weeks & week and midnight <= start < midnight + SLOTS_A_DAY:

@@ -31,7 +31,8 @@ def preview_catalog(
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None:
         return None
-    old_catalog, holders = term.catalog, sorted(past.room_occupants(term, past.seq))
+    old_catalog = term.catalog
+    holders = sorted(past.room_occupants(term, past.seq))
     said = tuple(said)
     names = find_renamed_rooms(old_catalog, listed, said)
     if old_catalog.is_sample:
@@ -52,7 +53,8 @@ def requests_losing_rooms(
     term = past.terms.get(name)
     if term is None or term.closed_seq is not None or not term.catalog.is_sample:
         return ()
-    names, kinds = find_renamed_rooms(term.catalog, listed, said), {room.id: room.kind for room in listed.single_rooms}
+    names = find_renamed_rooms(term.catalog, listed, said)
+    kinds = {room.id: room.kind for room in listed.single_rooms}
     is_retained = [kinds.get(names.get(room.id, room.id)) == room.kind for room in term.catalog.rooms]
     holders = past.room_occupants(term, past.seq if seq is None else seq)
     return sorted({past.booking(holder.row).number for holder in holders if not is_retained[holder.position]})

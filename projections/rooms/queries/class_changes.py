@@ -57,7 +57,8 @@ class ChangedClasses:
     """
 
     def __init__(self, history: RequestHistory, last_seq: int) -> None:
-        self._history, self._last_seq = history, last_seq
+        self._history = history
+        self._last_seq = last_seq
         self._steps: list[BookingStep] = []
         self._imported_steps: list[BookingStep] = []  # those of new bookings with instructors
         self._first_accounts: list[BookingStep] = []
@@ -69,7 +70,8 @@ class ChangedClasses:
             self._first_accounts.append(step)
             if not is_shown_to_instructors(self._history, step):
                 return
-        booking, event_type = step.after, self._history.event_type(step.seq)
+        booking = step.after
+        event_type = self._history.event_type(step.seq)
         related = [] if event_type == "Corrected" and booking.confirmed_seq else self._related(booking)
         earlier = (each for each in related if each.row < booking.row and not _was_made_with(each, step))
         if event_type not in NEW_BOOKING_EVENTS or any(earlier):
@@ -79,7 +81,8 @@ class ChangedClasses:
             self._imported_steps.append(step)
 
     def compare(self) -> Iterator[ClassChange]:
-        history, now = self._history, self._history.moment(self._last_seq)
+        history = self._history
+        now = self._history.moment(self._last_seq)
         additions = _additions_to_known_sections(history, self._imported_steps, self._last_seq)
         additions += _first_accounts_in_known_sections(history, self._first_accounts)
         for step in additions:
@@ -185,7 +188,8 @@ def _had_instructors(booking: Booking, seq: int) -> bool:
 def _compare_class(
     history: RequestHistory, bookings: list[Booking], steps: list[BookingStep], now: Moment, added_rows: set[int]
 ) -> Iterator[ClassChange]:
-    start, successions = steps[0].seq - 1, _successions(bookings)
+    start = steps[0].seq - 1
+    successions = _successions(bookings)
     # A new booking is news if it extends, replaces or brings back a class, unless a list only names its first accounts.
     known = {new.row for old, new in successions if old.requirements.instructors or not _import_of(new)}
     withdrawn_seq = min(filter(None, (_withdrawal_seq(history, each) for each in bookings)), default=steps[-1].seq)
@@ -200,7 +204,8 @@ def _compare_class(
     seqs = {step.seq for step in causes}
     # Any other new booking is compared with its first state.
     before = [each.at(start if each.answered_seq in seqs else max(start, each.answered_seq)) for each in bookings]
-    old_rows, new_rows = _rows_in_force(before), _rows_in_force(bookings)
+    old_rows = _rows_in_force(before)
+    new_rows = _rows_in_force(bookings)
     replaced_rows = {new.row for old, new in successions if new.is_undone and old.row in new_rows}
     replaced_rows |= {old.row for old, new in successions if not new.is_undone}
     changes = defaultdict[str, list[BookingStep]](list)

@@ -109,8 +109,11 @@ class DatedSchedule:
         today: date,
         hidden_terms: Collection[str] = (),
     ) -> None:
-        self.term, self.catalog, self.calendar = term, catalog, calendar
-        self._history, self._today = history, today
+        self.term = term
+        self.catalog = catalog
+        self.calendar = calendar
+        self._history = history
+        self._today = today
         self._position_by_room_id = {room: position for position, room in enumerate(catalog.ids)}
         self._schedules_by_term = {
             name: _TermSchedule(history, name) for name in history.terms if name not in hidden_terms
@@ -168,7 +171,9 @@ class _TermSchedule:
     """The meetings and closures of one term: now or, if it is closed, at its end."""
 
     def __init__(self, history: RequestHistory, name: str) -> None:
-        self.name, self._history, self._term = name, history, history.terms[name]
+        self.name = name
+        self._history = history
+        self._term = history.terms[name]
         self.seq = self._term.last_seq or history.seq
         self.catalog, self._calendar = self._term.catalog_at(self.seq), self._term.calendar_at(self.seq)
         self._requested_times = cache(partial(_requested_times_on, self._calendar))
@@ -277,10 +282,12 @@ class _TermSchedule:
         current = when
         # A request for the whole week has no meetings that could be rescheduled.
         for before, after in pairwise(hours) if hours[0] else ():
-            old, new = _occurrences(before, self._calendar), _occurrences(after, self._calendar)
+            old = _occurrences(before, self._calendar)
+            new = _occurrences(after, self._calendar)
             if current in new:
                 continue
-            lost, gained = sorted(old - new), sorted(new - old)
+            lost = sorted(old - new)
+            gained = sorted(new - old)
             same_day = [occurrence for occurrence in gained if occurrence.day == current.day]
             if len(lost) == len(gained) and len(same_day) != 1:
                 current = gained[lost.index(current)]

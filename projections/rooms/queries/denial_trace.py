@@ -52,7 +52,9 @@ class DenialTrace:
         return cls(requests[row] for row in sorted(requests) if denials)
 
     def _add(self, booking: Booking) -> None:
-        original, is_undone, denials = booking.at(0), booking.is_undone, self._unreplaced
+        original = booking.at(0)
+        is_undone = booking.is_undone
+        denials = self._unreplaced
         requirements, origin = original.requirements, original.origin
         # A later request for a list of dates leaves out those that are over, so only the last week counts.
         weeks = requirements.weeks
@@ -82,7 +84,8 @@ class DenialTrace:
 
     def superseded_meetings(self) -> dict[int, Times]:
         """Return, by row, the meetings that each denial lost to its successors or its dismissal. It keeps its past."""
-        periods, meetings = dict[int, Times](), dict[int, Times]()
+        periods = dict[int, Times]()
+        meetings = dict[int, Times]()
         for denial in reversed(self._denials):
             if (calendar := denial.calendar) is None or not denial.requirements.hours:
                 meetings[denial.row] = NEVER if denial.row in self.open_rows else ALWAYS
@@ -127,7 +130,8 @@ def _is_failed_replacement(denial: Booking) -> bool:
 def _period_in_force(booking: Booking, calendar: TermCalendar) -> Times:
     if booking.is_undone and not (booking.past_placements or _kept_by_undo(booking)):
         return NEVER
-    period, today = _times_from(booking, booking.number, calendar), booking.history.moment(booking.number).day
+    period = _times_from(booking, booking.number, calendar)
+    today = booking.history.moment(booking.number).day
     # A request for past weeks too replaces all their meetings, whatever the weekday.
     meetings = Times.of(booking.hours)
     if booking.is_undone:

@@ -21,9 +21,11 @@ def effects_of_event(history: RequestHistory, seq: int, today: date | None = Non
 def net_effect(step: BookingStep, now: Moment | None = None) -> BookingEffect:
     """Compare a booking across any number of events. With `now`, leave out the meetings that have ended by then."""
     # The events may include new dates of the term, which are no change of the booking.
-    before, after = step.before.to_state()._replace(calendar=step.after.calendar), step.after.to_state()
+    before = step.before.to_state()._replace(calendar=step.after.calendar)
+    after = step.after.to_state()
     if now is not None:
-        before, after = without_ended_meetings(before, now), without_ended_meetings(after, now)
+        before = without_ended_meetings(before, now)
+        after = without_ended_meetings(after, now)
     return effect_between(before, after)
 
 

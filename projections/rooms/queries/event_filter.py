@@ -41,8 +41,12 @@ class EventFilter:
     ) -> None:
         self.has_conditions = alters_past or any(value is not None for value in (room, day, faculty_id, program, term))
         self._alters_past = alters_past
-        self._program, self._term = program and fold_for_search(program), term
-        self._history, self.room, self._day, self._faculty_id = history, room, day, faculty_id
+        self._program = program and fold_for_search(program)
+        self._term = term
+        self._history = history
+        self.room = room
+        self._day = day
+        self._faculty_id = faculty_id
         self._includes_day = cache(self._times_include_day)
         self._room_positions_by_term: dict[str, set[int]] = {}
         """The catalog positions of the matching rooms, for each term that can match."""
@@ -86,7 +90,8 @@ class EventFilter:
     @cached_property
     def _requests_of_room(self) -> set[int]:
         """The numbers of the requests that ever had the room."""
-        history, numbers = self._history, set[int]()
+        history = self._history
+        numbers = set[int]()
         for name, positions in self._room_positions_by_term.items():
             numbers.update(booking.number for booking in history.bookings_in_rooms(history.terms[name], positions))
         return numbers
@@ -133,7 +138,8 @@ class EventFilter:
         old_values, new_values = (self._correctable_values(booking.requirements) for booking in step)
         affects_all_meetings = old_values != new_values or step.kind == DISMISSED
         for position in old_times.keys() | new_times.keys():
-            before, after = old_times.get(position, NEVER), new_times.get(position, NEVER)
+            before = old_times.get(position, NEVER)
+            after = new_times.get(position, NEVER)
             changed_times = after if affects_all_meetings else after - before
             if self._matches_times(step.before, before - after) or self._matches_times(step.after, changed_times):
                 return True
@@ -164,11 +170,13 @@ class EventFilter:
         if event_type == Corrected.__name__:
             return self._matches_closure(term.name, seq)
         if event_type == TermDated.__name__ and self._day is not None:
-            old_calendar, calendar = term.calendar_at(seq - 1), term.calendar_at(seq)
+            old_calendar = term.calendar_at(seq - 1)
+            calendar = term.calendar_at(seq)
             if old_calendar is not None and calendar is not None:
                 return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
         if event_type == TermRelisted.__name__ and self.room is not None and self._day is None:
-            old_catalog, catalog = term.catalog_at(seq - 1), term.catalog_at(seq)
+            old_catalog = term.catalog_at(seq - 1)
+            catalog = term.catalog_at(seq)
             changed_rooms = set(old_catalog.current_rooms) ^ set(catalog.current_rooms)
             return any(term.position_of(room.id) in self._room_positions_by_term[term.name] for room in changed_rooms)
         return False

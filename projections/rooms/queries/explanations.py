@@ -107,7 +107,8 @@ def find_blocking_requests(
     `holders` lists the occupants of all rooms at the time of the decision, which followed event `seq`, and
     `other_uses` the result of `Occupancy.conflicting_uses`.
     """
-    requirements, occupants = wish.fit or ANY, defaultdict[int, list[BlockingRequest]](list)
+    requirements = wish.fit or ANY
+    occupants = defaultdict[int, list[BlockingRequest]](list)
     seq = past.seq if seq is None else seq
     for holder in holders:
         if past.is_occupying(holder, seq, requirements.times):
@@ -132,7 +133,8 @@ def find_blocking_requests(
 
 def _non_overlapping_rooms(catalog: Catalog, room_mask: int, parameters: RequestParameters) -> Iterator[int]:
     """Yield rooms that share no physical space, in the order in which the allocation policy would choose them."""
-    index, used_space = catalog_index(catalog), 0
+    index = catalog_index(catalog)
+    used_space = 0
     if not parameters.labs:
         room_mask &= ~index.labs
     preferred_kind = index.labs if not parameters.classrooms else 0
@@ -250,11 +252,13 @@ def build_explanation(chronicle: RequestHistory, number: int) -> ResultExplanati
 
     planned_selection = booking.proposed_rooms if parameters.policy in (PLANNED, OVER_CAPACITY) else None
     if booking.room_count:
-        seats, (selection, missing_count) = 0, _rerun_policy(catalog, free_rooms, parameters, planned_selection)
+        seats = 0
+        selection, missing_count = _rerun_policy(catalog, free_rooms, parameters, planned_selection)
     else:
         obtainable = planned_selection or choose_by_fit(catalog, free_rooms, 0, 0, True, requirements) or _NO_ROOMS
         seats = seats_in(catalog, obtainable.classrooms)
-        selection, missing_count = booking.proposed_rooms, int(seats < booking.headcount)
+        selection = booking.proposed_rooms
+        missing_count = int(seats < booking.headcount)
 
     suitable_free, suitable_vacant, labs = free_rooms, vacant_rooms, catalog.labs
     if parameters.fit is not None:  # only a request with requirements can get a joined room
@@ -347,7 +351,8 @@ def _common_building(catalog: Catalog, selection: RoomSelection) -> str | None:
 
 def _concurrent_requests(history: RequestHistory, booking: Booking, waiting: set[int]) -> Sequence[int]:
     """Return the numbers of the term's other requests that were pending or decided shortly before this request."""
-    since_us, numbers = history.ts_us(booking.number) - NEAR_US, set[int]()
+    since_us = history.ts_us(booking.number) - NEAR_US
+    numbers = set[int]()
     for other in islice(history.search(lambda _: True, before=booking.number), LOOKED_AT_MAX):
         if len(numbers) == OTHERS_MAX or history.ts_us(other.number) < since_us:
             break

@@ -140,7 +140,9 @@ class _ImportReader:
     """Compare the requests of one import with their current state."""
 
     def __init__(self, history: RequestHistory, import_id: str, now: Moment | None, *, keeps_past: bool) -> None:
-        self._history, self._now, self._keeps_past = history, now, keeps_past
+        self._history = history
+        self._now = now
+        self._keeps_past = keeps_past
         self.seqs: set[int] = set()
         self._undo_seqs: set[int] = set()
         for seq, attribution in history.attributed_events():
@@ -184,7 +186,8 @@ class _ImportReader:
         return times_between(self._history.moment(seq), self._now, booking.calendar) if self._keeps_past else NEVER
 
     def _reversal_of_corrections(self, booking: Booking, first_seq: int) -> Iterator[ImportChange]:
-        change, current = _build_change(UndoAction.REVERSE, booking), booking.to_state()
+        change = _build_change(UndoAction.REVERSE, booking)
+        current = booking.to_state()
         former = state_in_current_term(booking.at(first_seq - 1))
         try:
             target = with_ended_meetings(booking, former, self._period_since(booking, first_seq))
@@ -216,7 +219,8 @@ class _ImportReader:
 
     def _dismissal_of(self, denial: Booking) -> ImportChange:
         """Dismiss a denial, except for the meetings that have ended since, although they had no room."""
-        change, whole = _build_change(UndoAction.DISMISS, denial), denial.to_state()
+        change = _build_change(UndoAction.DISMISS, denial)
+        whole = denial.to_state()
         ended = meetings_ending_in(denial.requirements, self._period_since(denial, denial.number))
         target = whole._replace(released=ALWAYS - ended)
         change = self._with_past(change, whole._replace(released=NEVER), target, whole)

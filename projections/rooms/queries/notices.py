@@ -78,7 +78,8 @@ def find_notices(history: RequestHistory, first_seq: int, last_seq: int) -> dict
             else:
                 causes_by_booking[recipient, step.after.row].append(step)
 
-    now, notices = history.moment(last_seq), defaultdict[str, list[Notice]](list)
+    now = history.moment(last_seq)
+    notices = defaultdict[str, list[Notice]](list)
     for (recipient, _), causes in causes_by_booking.items():
         if notice := _build_notice(causes, last_seq, now):
             notices[recipient].append(notice)
@@ -144,7 +145,8 @@ def _build_faculty_notices(
     history: RequestHistory, causes_by_row: dict[int, list[BookingStep]], last_seq: int
 ) -> Iterator[Notice]:
     """Yield a notice for each changed booking, but compare those that replace each other by their meetings."""
-    now, groups = history.moment(last_seq), {row: {row} for row in causes_by_row}
+    now = history.moment(last_seq)
+    groups = {row: {row} for row in causes_by_row}
     steps = chain.from_iterable(causes_by_row.values())
     former = [step.after for step in steps if step.kind == "Reinstated" or (step.kind == "Released" and step.import_id)]
     for booking in history.successors_of(former):
@@ -157,7 +159,8 @@ def _build_faculty_notices(
             causes = sorted((step for row in rows for step in causes_by_row.get(row, ())), key=lambda step: step.seq)
             ended, new = [], []
             for row in rows:
-                before, after = history.booking(row, causes[0].seq - 1), history.booking(row, last_seq)
+                before = history.booking(row, causes[0].seq - 1)
+                after = history.booking(row, last_seq)
                 if after.state == CONFIRMED:
                     new.append(BookingStep(before if before.confirmed_seq else limited_to(before, NEVER), after))
                 elif before.state == CONFIRMED and row in existing:

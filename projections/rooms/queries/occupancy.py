@@ -31,7 +31,9 @@ class Occupancy:
     """
 
     def __init__(self, history: RequestHistory, term: TermRoomHistory, seq: int) -> None:
-        self._history, self._term, self._seq = history, term, seq
+        self._history = history
+        self._term = term
+        self._seq = seq
         groups, self.waiting = history.occupant_groups(term, seq)
         self.groups = [OccupantGroup(*group) for group in groups]
         self.other_uses = [*past_uses(history, term, seq), *uses_in_other_terms(history, term, seq)]

@@ -245,7 +245,9 @@ def _build_denied_section(denial: Booking) -> PendingSection:
 
 def _build_crowded_exam(booking: Booking, unseated: dict[int, Times], availability: Availability) -> PendingSection:
     """Describe the meetings at which the most people lack a seat, with the free rooms that would seat more."""
-    catalog, times, fit = availability.catalog, unseated[max(unseated)], booking.requirements
+    catalog = availability.catalog
+    times = unseated[max(unseated)]
+    fit = booking.requirements
     kept = rooms = [placement.room for placement in booking.placements if placement.times.overlaps(times)]
     if booking.history.directory.format_level >= SIXTH_LEVEL:
         free_mask = (availability.free_during(times) | catalog.mask(kept)) & catalog.rooms_open_to(booking.faculty_id)
@@ -261,7 +263,8 @@ def _build_crowded_exam(booking: Booking, unseated: dict[int, Times], availabili
 
 def _cross_term_collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:
     """Yield a row for each of the term's sections and each use of its room by another term at the same time."""
-    term_history, uses_by_room = history.terms[term], defaultdict[int, list[RoomUse]](list)
+    term_history = history.terms[term]
+    uses_by_room = defaultdict[int, list[RoomUse]](list)
     for use in uses_in_other_terms(history, term_history, history.seq):
         for room in positions_in(use.rooms):
             uses_by_room[room].append(use)
@@ -319,7 +322,8 @@ def _build_over_capacity_section(
     section: PlacedSection, availability: Availability, remaining_times: Times
 ) -> PendingSection | None:
     """Describe the smallest room that the section still outgrows, with the room that an amendment would choose."""
-    catalog, dates_by_room = availability.catalog, dict(section.placements)
+    catalog = availability.catalog
+    dates_by_room = dict(section.placements)
     for room in sorted(section.over_capacity, key=lambda candidate: candidate.seats):
         dated_times = dates_by_room[room.id]
         too_large = [

@@ -38,7 +38,8 @@ def creators_of_grants(history: RequestHistory) -> dict[str, str]:
     """Return the person who created each link, token or feed, by grant id, if the log names one."""
     creators = {}
     for seq in history.event_seqs(types=["GrantCreated"]):
-        summary, person = history.event_summary(seq), history.person(seq)
+        summary = history.event_summary(seq)
+        person = history.person(seq)
         if summary is not None and person is not None:
             creators[dict(summary.body)["grant_id"]] = person
     return creators

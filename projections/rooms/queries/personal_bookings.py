@@ -24,7 +24,8 @@ class PersonalBooking(Booking):
 
     def __init__(self, booking: Booking, account: str, superseded: Times = NEVER) -> None:
         super().__init__(booking.history, booking.row, booking.seq)
-        self.account, self.superseded = account, superseded
+        self.account = account
+        self.superseded = superseded
 
     def at(self, seq: int) -> PersonalBooking:
         return PersonalBooking(super().at(seq), self.account, self.superseded)
@@ -76,7 +77,8 @@ def personal_bookings(history: RequestHistory, account: str) -> list[PersonalBoo
 def scheduled_among(history: RequestHistory, bookings: Iterable[PersonalBooking]) -> list[PersonalBooking]:
     """Return the bookings that have meetings: those in force, with or without a room, and those that have met."""
     bookings = list(bookings)
-    superseded, scheduled = DenialTrace.around(history, bookings).superseded_meetings(), []
+    superseded = DenialTrace.around(history, bookings).superseded_meetings()
+    scheduled = []
     for booking in bookings:
         if booking.state == CONFIRMED or (booking.release and booking.to_state().meetings):
             scheduled.append(booking)

@@ -141,7 +141,8 @@ class PlacementQuery:
     """
 
     def __init__(self, history: RequestHistory, term: str, seq: int | None = None) -> None:
-        self._history, self._term = history, history.terms[term]
+        self._history = history
+        self._term = history.terms[term]
         self._seq = (self._term.last_seq or history.seq) if seq is None else seq
         # A closed term's final state is that before its closing, but without the meetings after it.
         self._known_seq = history.seq if seq is None else seq
@@ -175,10 +176,8 @@ class PlacementQuery:
         for section in self._corrected_sections:
             booking = self._history.booking_by_number(section.request, self._seq)
             grant = sum(map(len, booking.proposed_rooms)) if booking.room_count else 1
-            levels, hours = (
-                times_by_overlap_count(placement.when.stored for placement in section.placements),
-                section.fit.times,
-            )
+            levels = times_by_overlap_count(placement.when.stored for placement in section.placements)
+            hours = section.fit.times
             complete_times = levels[grant - 1] if len(levels) >= grant else NEVER
             if booking.headcount and levels:
                 complete_times |= levels[0] - union(booking.to_state().unseated_during(ALWAYS).values())
@@ -275,7 +274,8 @@ class PlacementQuery:
             if any(placed_room in rooms for placed_room, _ in section.placements)
         ]
         if self.calendar is not None:
-            first, last = max(first, self.calendar.first), min(last, self.calendar.last)
+            first = max(first, self.calendar.first)
+            last = min(last, self.calendar.last)
         room_meetings = (
             meeting for meeting in _meetings_on(sections, _days_between(first, last)) if meeting.room in rooms
         )
@@ -312,15 +312,20 @@ class PlacementQuery:
 
 def _build_section(booking: Booking, known_seq: int) -> PlacedSection:
     requirements, placements, revisions = booking.requirements, booking.placements, booking.revision_seqs
-    hours, calendar, rooms = booking.hours, booking.calendar, booking.term.catalog_at(booking.seq).rooms
+    hours = booking.hours
+    calendar = booking.calendar
+    rooms = booking.term.catalog_at(booking.seq).rooms
     unplaced = booking.unplaced_times
     if booking.ended_seq:
-        placements, unplaced = booking.past_placements, unplaced - booking.to_state().released
+        placements = booking.past_placements
+        unplaced = unplaced - booking.to_state().released
     if booking.term.closed_seq and (dropped_times := booking.at(known_seq).dropped_times):
-        placements, unplaced = remaining_after_release(placements, dropped_times), unplaced - dropped_times
+        placements = remaining_after_release(placements, dropped_times)
+        unplaced = unplaced - dropped_times
     room_placements, too_small = [], []
     for position, times, _ in placements:
-        room, dated_times = rooms[position], DatedTimes(times, hours, calendar)
+        room = rooms[position]
+        dated_times = DatedTimes(times, hours, calendar)
         room_placements.append(RoomPlacement(room.id, dated_times))
         if 0 < room.seats < seats_during(requirements, times, calendar) and dated_times.times:
             too_small.append(room)

@@ -109,7 +109,8 @@ class ExportedPlacements:
                 RoomPlacement(ids[placement.room], DatedTimes(placement.times, requirements.times, self._calendar))
                 for placement in placements
             )
-            allocation.placements, allocation.corrected = tuple(room_placements) if is_split else (), ts_us
+            allocation.placements = tuple(room_placements) if is_split else ()
+            allocation.corrected = ts_us
 
 
 def _transaction_key(body: _Body) -> tuple[int, str]:

@@ -25,7 +25,8 @@ def changed_meetings(ended: Sequence[BookingStep], new: Sequence[BookingStep], n
     unmatched = {before: states[before].meetings - after.to_state().meetings for before, after in ended}
     unmatched |= {booking: states[booking].meetings for booking in new_bookings}
     common = {pair: _common_meetings(*map(states.__getitem__, pair)) for pair in product(old_bookings, new_bookings)}
-    meetings, moves = dict(unmatched), dict[tuple[Booking, Times, Booking, Times], None]()
+    meetings = dict(unmatched)
+    moves = dict[tuple[Booking, Times, Booking, Times], None]()
     for olds, news in _group_by_section(old_bookings, new_bookings):
         rest = {booking: meetings[booking] for booking in (*olds, *news)}
         # Parallel classes meet at the same time, so those that keep their rooms are matched first.
@@ -38,7 +39,8 @@ def changed_meetings(ended: Sequence[BookingStep], new: Sequence[BookingStep], n
         sources, targets = [each for each in olds if rest[each]], [each for each in news if rest[each]]
         if sources and targets:
             for index in range(max(len(sources), len(targets))):
-                before, after = sources[min(index, len(sources) - 1)], targets[min(index, len(targets) - 1)]
+                before = sources[min(index, len(sources) - 1)]
+                after = targets[min(index, len(targets) - 1)]
                 moves[before, rest[before], after, rest[after]] = None
             rest = dict.fromkeys(rest, NEVER)
         for booking, times in rest.items():

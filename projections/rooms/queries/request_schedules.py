@@ -96,7 +96,8 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 
 def schedule_of_booking(booking: Booking, today: date | None = None) -> Schedule:
     requirements, hours, placements = booking.requirements, booking.hours, booking.placements
-    ids, dated_times = booking.term.catalog.ids, booking.dated_times(Times.of(hours))
+    ids = booking.term.catalog.ids
+    dated_times = booking.dated_times(Times.of(hours))
     room_placements = [RoomPlacement(ids[room], booking.dated_times(times)) for room, times, _ in placements]
     unplaced_dates = booking.dated_times(booking.unplaced_times)
     if today is None or (upcoming := upcoming_times(dated_times, requirements, today)) is None:
@@ -149,7 +150,8 @@ def bookings_of(
     the past meetings of released requests, for questions about dates.
     """
     term_history = history.terms[term]
-    seq, bookings = term_history.last_seq or history.seq, defaultdict[str, list[BookedTimes]](list)
+    seq = term_history.last_seq or history.seq
+    bookings = defaultdict[str, list[BookedTimes]](list)
     uses = occupants(history, term_history, seq, rooms, today=today, with_past=with_past, until_closing=True)
     for holder, dated_times in uses:
         room = term_history.catalog.rooms[holder.position]
@@ -184,9 +186,11 @@ def limited_closures(
 def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[ClosureUpdate]:
     """Yield what event `seq` closed and reopened."""
     term_history = history.terms[term]
-    old_closures, new_closures = term_history.closures_at(seq - 1), term_history.closures_at(seq)
+    old_closures = term_history.closures_at(seq - 1)
+    new_closures = term_history.closures_at(seq)
     for room in sorted(old_closures.keys() | new_closures.keys()):
-        old_times, new_times = old_closures.get(room, NEVER), new_closures.get(room, NEVER)
+        old_times = old_closures.get(room, NEVER)
+        new_times = new_closures.get(room, NEVER)
         for is_closing, times in ((True, new_times - old_times), (False, old_times - new_times)):
             if times:
                 yield ClosureUpdate(

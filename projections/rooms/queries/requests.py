@@ -158,7 +158,8 @@ def search_bookings(
     before    only requests with a smaller number
     among     only these bookings
     """
-    wanted_name, wanted_text = fold_for_search(program or ""), fold_for_search(text or "")
+    wanted_name = fold_for_search(program or "")
+    wanted_text = fold_for_search(text or "")
 
     def matches(booking: Booking) -> bool:
         if faculty_ids is not None and booking.faculty_id not in faculty_ids:

@@ -50,7 +50,8 @@ class RoomChanges:
             term = booking.term
             room_mask = term.catalog.mask(placement.room for placement in booking.placements)
             for affected in (term, *overlapping_terms(history, term, history.seq)):
-                changed_seq, ids = self._last_change_seq_by_room.setdefault(affected.name, {}), affected.catalog.ids
+                changed_seq = self._last_change_seq_by_room.setdefault(affected.name, {})
+                ids = affected.catalog.ids
                 for position in positions_in(translate_room_mask(room_mask, term.catalog, affected.catalog)):
                     changed_seq[ids[position]] = max(booking.seq, changed_seq.get(ids[position], 0))
 

@@ -49,8 +49,10 @@ def hours_between(start: datetime, end: datetime, calendar: TermCalendar | None)
     """
     midnight = datetime.combine(start.date(), time())
     while midnight < end:
-        first, last = max((start - midnight) // _SLOT, 0), min(-((midnight - end) // _SLOT), SLOTS_A_DAY)
-        day, offset = midnight.date(), midnight.weekday() * SLOTS_A_DAY
+        first = max((start - midnight) // _SLOT, 0)
+        last = min(-((midnight - end) // _SLOT), SLOTS_A_DAY)
+        day = midnight.date()
+        offset = midnight.weekday() * SLOTS_A_DAY
         if calendar is None or day in calendar:
             yield restrict_to_weeks(
                 (offset + first, offset + last), week_mask([calendar.week_of(day)]) if calendar else 0

@@ -179,7 +179,9 @@ class RoomStatusQuery:
         self, term: TermRoomHistory, seq: int, hours: Hours, today: date | None, with_past: bool
     ) -> Iterator[RoomState]:
         """Yield the state of each room that another term uses, or with `with_past` that a released request used."""
-        history, catalog, calendar = self._history, term.catalog_at(seq), term.calendar_at(seq)
+        history = self._history
+        catalog = term.catalog_at(seq)
+        calendar = term.calendar_at(seq)
         if calendar is None:
             return
         searched_times = requested_times(calendar, searched_hours(hours, calendar, today))
@@ -196,8 +198,10 @@ class RoomStatusQuery:
         self, term: TermRoomHistory, seq: int, hours: Hours, room_ids: Set[str] | None, today: date | None
     ) -> Iterator[tuple[str, RoomState]]:
         """Yield the id and state of each occupied room, or of those in `room_ids`."""
-        history, catalog = self._history, term.catalog_at(seq)
-        shared_states, find_conflicts = _all_rooms_in_state(catalog, SHARED), history.conflict_finder(term, seq, hours)
+        history = self._history
+        catalog = term.catalog_at(seq)
+        shared_states = _all_rooms_in_state(catalog, SHARED)
+        find_conflicts = history.conflict_finder(term, seq, hours)
         calendar = term.calendar_at(seq)
         for position in (position for position in history.used_positions(term, seq) if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
@@ -233,7 +237,8 @@ class RoomStatusQuery:
         seq = history.seq if seq is None else seq
         catalog = term_history.catalog_at(seq)
         for holder, dated_times in occupants(history, term_history, seq, rooms, today=today):
-            assigned_room, number = catalog.rooms[holder.position], history.booking(holder.row).number
+            assigned_room = catalog.rooms[holder.position]
+            number = history.booking(holder.row).number
             is_plain = dated_times.stored == Times.of(dated_times.hours) and not has_weeks_per_meeting(
                 dated_times.hours
             )
@@ -282,7 +287,8 @@ class RoomStatusQuery:
 
         The room may be named by a former name.
         """
-        history, assignments = self._history, set[tuple[int, RoomAssignment]]()
+        history = self._history
+        assignments = set[tuple[int, RoomAssignment]]()
         for term in history.terms.values():
             if (room_position := term.position_of(room)) is None:
                 continue

@@ -63,7 +63,8 @@ def occupants(
 
     `until_closing` describes a closed term's final state, which lacks the meetings after its closing.
     """
-    calendar, catalog = term.calendar_at(seq), term.catalog_at(seq)
+    calendar = term.calendar_at(seq)
+    catalog = term.catalog_at(seq)
     uses = [
         (holder, occupant_times(history, holder, seq, calendar, today))
         for holder in history.room_occupants(term, seq, rooms)
@@ -121,9 +122,12 @@ def overlapping_terms(history: RequestHistory, term: TermRoomHistory, seq: int) 
 
 def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
     """Return the holds, bookings, past meetings and closures of other terms that fall on this term's dates."""
-    uses, catalog, calendar = [], term.catalog_at(seq), term.calendar_at(seq)
+    uses = []
+    catalog = term.catalog_at(seq)
+    calendar = term.calendar_at(seq)
     for other in overlapping_terms(history, term, seq):
-        other_catalog, other_calendar = other.catalog_at(seq), other.calendar_at(seq)
+        other_catalog = other.catalog_at(seq)
+        other_calendar = other.calendar_at(seq)
         assert calendar is not None and other_calendar is not None
         convert = cache(partial(other_calendar.convert_to_calendar, target=calendar))
         entries: list[tuple[OccupiedRoom | None, int, Times]] = [

@@ -66,7 +66,8 @@ class RoomVersion(NamedTuple):
             return True
 
         def values_by_room(version: RoomVersion) -> Mapping[int, object]:
-            ids, times = version.catalog.ids, version.times()
+            ids = version.catalog.ids
+            times = version.times()
             positions = version.positions if room is None else version.overlapping(room)
             return {position: (ids[position], times.get(position), version.fit) for position in positions}
 
@@ -96,9 +97,12 @@ def room_versions(booking: Booking, *, is_complete: bool = False) -> list[RoomVe
     `is_complete` adds its proposal and its end, which have no rooms, and the room lists that renamed its rooms.
     """
     versions: list[RoomVersion] = []
-    term, is_revised = booking.term, bool(booking.revision_seqs)
+    term = booking.term
+    is_revised = bool(booking.revision_seqs)
     for step in booking.timeline(with_term_changes=is_complete):
-        after, kind, catalog = step.after, step.kind, term.catalog_at(step.seq)
+        after = step.after
+        kind = step.kind
+        catalog = term.catalog_at(step.seq)
         if kind == "TermRelisted":
             if (relisted := versions[-1]._replace(step=step, catalog=catalog)).names() != versions[-1].names():
                 versions.append(relisted)
@@ -135,7 +139,8 @@ def first_affected_day(old_version: RoomVersion, new_version: RoomVersion, today
     """Return the day from which to compare two versions: today, or the first earlier day on which they differ."""
     if (calendar := _current_calendar(new_version)) is None:
         return None
-    old, new = old_version.times(), new_version.times()
+    old = old_version.times()
+    new = new_version.times()
     pairs = [(old.get(room, NEVER), new.get(room, NEVER)) for room in old.keys() | new.keys()]
     differences = calendar.occurrences(union((left - right) | (right - left) for left, right in pairs))
     return min([today, *(occurrence.day for occurrence in differences[:1])])

@@ -108,7 +108,8 @@ def shortfall_of(
     """
     booking = history.booking_by_number(number, at=number)
     parameters, requirements, faculty_id = booking.parameters, booking.requirements, booking.faculty_id
-    term, catalog = booking.term, booking.term.catalog_at(number)
+    term = booking.term
+    catalog = booking.term.catalog_at(number)
     suitable = (
         rooms_suitable_for(catalog, requirements)
         & catalog.rooms_open_to(faculty_id)
@@ -178,12 +179,14 @@ class _Remedies:
     """Tries variations of a denied request against the rooms that are free now."""
 
     def __init__(self, history: RequestHistory, number: int, today: date | None) -> None:
-        self._history, self._booking = history, history.booking_by_number(number)
+        self._history = history
+        self._booking = history.booking_by_number(number)
         self._parameters, self._requirements = self._booking.parameters, self._booking.requirements
         self._faculty_id = self._booking.faculty_id
         self._occupancy = _OccupancyInCatalog(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
-        self._calendar, self._today = self._booking.calendar, today
+        self._calendar = self._booking.calendar
+        self._today = today
         if today is not None:
             self._requirements = remaining_requirements(self._requirements, self._calendar, today)
         self._times = self._times_at(self._requirements.hours)
@@ -227,7 +230,8 @@ class _Remedies:
         parameters, requirements = self._parameters, self._requirements
         if self._booking.term.closed_seq is not None or self._got_rooms_later():
             return []
-        any_size, rooms = requirements._replace(seats=0), []
+        any_size = requirements._replace(seats=0)
+        rooms = []
         for position in positions_in(available_rooms(self._catalog, self._free_room_mask, any_size)):
             room = self._catalog.rooms[position]
             if 0 < room.seats < requirements.seats and planned_room(
@@ -238,7 +242,8 @@ class _Remedies:
 
     def _several_rooms(self) -> Iterator[Remedy]:
         """Yield the classrooms over which an exam or another event could be spread."""
-        booking, fit = self._booking, with_headcount(self._requirements, self._requirements.seats)
+        booking = self._booking
+        fit = with_headcount(self._requirements, self._requirements.seats)
         is_event = (
             is_single_date(booking.requirements) or len(booking.dated_times(Times.of(booking.hours)).occurrences()) == 1
         )

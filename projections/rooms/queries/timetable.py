@@ -94,7 +94,8 @@ def weekly_timetable(
     """
     term_history, is_latest = chronicle.terms[term], seq is None
     seq = (term_history.last_seq or chronicle.seq) if seq is None else seq
-    catalog, today = term_history.catalog_at(seq), today_if_running(term_history.calendar_at(seq), today)
+    catalog = term_history.catalog_at(seq)
+    today = today_if_running(term_history.calendar_at(seq), today)
     parts = next((candidate.parts for candidate in catalog.current_rooms if candidate.id == room), ())
     rooms = {
         candidate.id: candidate
@@ -176,7 +177,8 @@ def timetable_extent(chronicle: RequestHistory, term: str) -> TimetableExtent | 
     spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
     if not spans:
         return None
-    first, last = min(start for _, start, _ in spans), max(start + length for _, start, length in spans)
+    first = min(start for _, start, _ in spans)
+    last = max(start + length for _, start, length in spans)
     return TimetableExtent(SLOT_MINUTES * first, SLOT_MINUTES * last, 1 + max(day for day, *_ in spans))
 
 

@@ -184,7 +184,9 @@ def _without_use_during(
     history: RequestHistory, term: TermRoomHistory, scopes: _ClosureScopes, period: Times
 ) -> _ClosureScopes:
     """Let a room that is closed again stay open from the first to the last meeting that ended in it in `period`."""
-    calendar, catalog, limited_scopes = term.calendar_at(history.seq), term.catalog, dict(scopes)
+    calendar = term.calendar_at(history.seq)
+    catalog = term.catalog
+    limited_scopes = dict(scopes)
     for room, (is_closing, scope) in scopes.items():
         if calendar is None or not (is_closing and period):
             continue
@@ -195,7 +197,8 @@ def _without_use_during(
             times = union(times_in_room(placements, position) for position in positions) & scope
             meetings += booking.dated_times(times & meetings_ending_in(booking.requirements, period)).occurrences()
         if meetings:
-            first, last = min(meetings), max(meetings, key=lambda meeting: (meeting.day, meeting.end))
+            first = min(meetings)
+            last = max(meetings, key=lambda meeting: (meeting.day, meeting.end))
             used = times_between(Moment(first.day, first.start), Moment(last.day, last.end), calendar)
             limited_scopes[room] = is_closing, scope - used
     return limited_scopes
@@ -219,7 +222,8 @@ def _closure_fields(
 
 def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int, command: CorrectPlacements) -> None:
     """Raise UndoRefused if the command names weeks, and their numbers have meant other dates since event `seq`."""
-    old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
+    old_calendar = term.calendar_at(seq)
+    calendar = term.calendar_at(history.seq)
     has_weeks = any(getattr(entry, "weeks", 0) for entry in (*command.changes, *command.amendments, *command.closures))
     has_weeks = has_weeks or any(amendment.schedule or amendment.assignments for amendment in command.amendments)
     if has_weeks and old_calendar and calendar and old_calendar.week_one_start != calendar.week_one_start:
@@ -317,7 +321,9 @@ def _check_capacity(corrected: Booking, current: Booking, moves: Iterable[Move])
 
 def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> _ClosureScopes:
     """Return what undo does to each room that the event closed or reopened."""
-    old_closures, current_closures, reversed_closures = term.closures_at(seq - 1), term.closures_at(now_seq), {}
+    old_closures = term.closures_at(seq - 1)
+    current_closures = term.closures_at(now_seq)
+    reversed_closures = {}
     for _, room, times, _, is_closing in (change for change in term.closure_changes if change.seq == seq):
         scope = times - old_closures.get(room, NEVER) if is_closing else old_closures[room] - times
         for later_change in reversed(term.closure_changes):
@@ -340,7 +346,8 @@ def _check_rooms(
     closures: Mapping[int, Times],
 ) -> None:
     """Raise UndoRefused if a room that undo needs has since been removed, closed or given to another request."""
-    catalog, calendar = term.catalog, term.calendar_at(history.seq)
+    catalog = term.catalog
+    calendar = term.calendar_at(history.seq)
     needed_rooms: list[tuple[int, Times, Hours | None]] = [
         (room, times, None) for room, times in closures.items() if times
     ]
@@ -352,7 +359,8 @@ def _check_rooms(
     holders = sorted(holder for holder in history.room_occupants(term, history.seq) if holder.row not in reversed_rows)
     closed_times = {**term.closures_at(history.seq), **closures}
     for room, stored_times, hours in needed_rooms:
-        name, times = catalog.ids[room], times_within_term(calendar, stored_times, is_weekly(hours or ()))
+        name = catalog.ids[room]
+        times = times_within_term(calendar, stored_times, is_weekly(hours or ()))
         if not catalog.has_unchanged_room(room, term.catalog_at(seq)):
             raise _conflict_error(seq, term.catalog_change_seqs[-1], f"removed or changed room {name}")
         for position, row, _, _ in holders:

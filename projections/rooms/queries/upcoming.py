@@ -42,7 +42,8 @@ def searched_hours(hours: Hours, calendar: TermCalendar | None, today: date | No
 
 def first_remaining_day(hours: Hours, calendar: TermCalendar | None, today: date, minute: int) -> date:
     """Return tomorrow if today's meetings have ended by `minute` and later ones remain, and otherwise `today`."""
-    meetings, tomorrow = times_on(Times.of(hours), hours, calendar, today), today + timedelta(days=1)
+    meetings = times_on(Times.of(hours), hours, calendar, today)
+    tomorrow = today + timedelta(days=1)
     if calendar is None or not meetings or meetings[-1][1] > minute:
         return today
     return tomorrow if requested_times(calendar, hours).overlaps(calendar.days(tomorrow)) else today
@@ -88,7 +89,8 @@ def _upcoming_times(when: DatedTimes, pattern: Hours, today: date) -> DatedTimes
     calendar, hours = when.calendar, when.hours
     assert calendar is not None
     remaining_times = calendar.days(today)
-    placed_times, needed_times = when.times & remaining_times, requested_times(calendar, hours) & remaining_times
+    placed_times = when.times & remaining_times
+    needed_times = requested_times(calendar, hours) & remaining_times
     if not placed_times:
         return None
     if pattern != hours and requested_times(calendar, pattern) & remaining_times == needed_times:

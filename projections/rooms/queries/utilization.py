@@ -160,11 +160,14 @@ class _Proration:
     def __init__(self, history: RequestHistory, term: str, hours: Hours) -> None:
         term_history = self._term = history.terms[term]
         seq = term_history.last_seq or history.seq
-        self._hours, self._closures = hours, term_history.closures_at(seq)
+        self._hours = hours
+        self._closures = term_history.closures_at(seq)
         if (calendar := term_history.calendar_at(seq)) is not None:
-            self._term_days, self._class_days = calendar.term_days, calendar.class_days
+            self._term_days = calendar.term_days
+            self._class_days = calendar.class_days
             return
-        week_masks, placement_times = [], []
+        week_masks = []
+        placement_times = []
         for position, row, is_pending, _ in history.room_occupants(term_history, seq):
             if not is_pending:
                 booking = history.booking(row, seq)
@@ -176,7 +179,8 @@ class _Proration:
         self._term_days = self._class_days = ((1 << max((1, *map(int.bit_length, week_masks)))) - 1,) * len(DAYS)
 
     def minutes(self, times: Times, *, class_days_only: bool = False) -> int:
-        days, total = self._class_days if class_days_only else self._term_days, Fraction()
+        days = self._class_days if class_days_only else self._term_days
+        total = Fraction()
         for start, end, weeks in times.spans:
             if possible_weeks := days[start // SLOTS_A_DAY]:
                 slots = slots_in_common((start, end), self._hours)

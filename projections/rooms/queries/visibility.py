@@ -137,7 +137,8 @@ def lecturers_who_read_reason(
     """
     if changes_closures or booking_count != 1:
         return set()
-    readers, old = {owner} if owner else set(), effect.old_requirements
+    readers = {owner} if owner else set()
+    old = effect.old_requirements
     # If the change also assigns instructors, its added meetings count as those of the previous ones.
     carried = carry_instructors(old, effect.requirements, effect.calendar)
     for requirements, groups in ((old, effect.removed), (old, effect.moved), (carried, effect.added)):
@@ -167,7 +168,8 @@ class _VisibleBooking(Booking):
 
     def __init__(self, booking: Booking, reader: Reader) -> None:
         super().__init__(booking.history, booking.row, booking.seq)
-        self._complete, self.reader = booking, reader
+        self._complete = booking
+        self.reader = reader
 
     def at(self, seq: int) -> Booking:
         return _VisibleBooking(self._complete.at(seq), self.reader)

@@ -34,7 +34,8 @@ class RoomReason(NamedTuple):
 def find_room_reasons(history: RequestHistory, number: int, room: str) -> list[RoomReason]:
     """Return what ruled out a room or else ranked it lower, then who named a room, then later moves to or from it."""
     booking = history.booking_by_number(number, at=number)
-    position, catalog = booking.term.position_of(room), booking.term.catalog_at(number)
+    position = booking.term.position_of(room)
+    catalog = booking.term.catalog_at(number)
     if position is None:
         return [RoomReason("not_listed")]
     if position >= len(catalog.rooms) or position in catalog.missing:
@@ -54,7 +55,9 @@ class _Decision:
     """The decision of a booking, with regard to the room at `position`."""
 
     def __init__(self, history: RequestHistory, booking: Booking, position: int) -> None:
-        self._history, self._booking, self._position = history, booking, position
+        self._history = history
+        self._booking = booking
+        self._position = position
         self._catalog = booking.term.catalog_at(booking.number)
         self._room, self._space = self._catalog.rooms[position], self._catalog.bits[position]
         self._given = list(chain.from_iterable(booking.proposed_rooms))
@@ -128,7 +131,8 @@ class _Decision:
     def _later_sections_of_import(self) -> Sequence[BlockingRequest]:
         """Return the conflicting sections to which the same plan gave the room, although they were logged later."""
         history, booking = self._history, self._booking
-        import_id, blockers = booking.step_at(booking.number).import_id, []
+        import_id = booking.step_at(booking.number).import_id
+        blockers = []
         for position, space in enumerate(self._catalog.bits):
             if import_id is None or not space & self._space:
                 continue
@@ -149,7 +153,8 @@ class _Decision:
         rivals = [position for position in self._given if catalog.rooms[position].kind == room.kind]
         if not rivals:
             return RoomReason("plan" if room.kind == LAB else "labs_first")
-        rank, rival_rank = self._rank(self._position), max(map(self._rank, rivals))
+        rank = self._rank(self._position)
+        rival_rank = max(map(self._rank, rivals))
         if rank[0] > rival_rank[0]:
             return RoomReason("preferences", self._missing_labels(self._position, requirements.wishes))
         if rank != rival_rank:
@@ -166,7 +171,8 @@ class _Decision:
 
     def _buildings_of_course(self) -> set[str]:
         """Return the buildings of the course's other sections, as the import's plan saw them."""
-        booking, buildings = self._booking, set[str]()
+        booking = self._booking
+        buildings = set[str]()
         import_id = booking.step_at(booking.number).import_id
         program = booking.faculty_id, booking.program_id
         for other in self._history.search(

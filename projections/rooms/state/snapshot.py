@@ -132,7 +132,8 @@ def _restore_allocations(state: WriteModel, term: Term, transactions: Iterable[T
     for transaction in transactions:
         outcome = state.find_outcome(*transaction)
         assert outcome is not None, "an allocation in an open term has no stored outcome"
-        key, rooms = shared_keys[transaction_lookup_key(*transaction)], unsplit_rooms(term, transaction, outcome)
+        key = shared_keys[transaction_lookup_key(*transaction)]
+        rooms = unsplit_rooms(term, transaction, outcome)
         term.takers[key] = None
         term.allocate(rooms, transaction)
         term.index.add(key, (transaction[0], outcome.program_id), schedule_of(outcome.fit), rooms.mask)

@@ -493,7 +493,8 @@ class Term:
         """
         catalog, closed_mask, hourly_rooms = self.catalog, self.closed, self.timetable.rooms
         free_mask, held_rooms, confirmed_rooms = self.free | closed_mask | hourly_rooms, self.held, self.confirmed
-        held_total, confirmed_total = held_rooms.bit_count(), confirmed_rooms.bit_count()
+        held_total = held_rooms.bit_count()
+        confirmed_total = confirmed_rooms.bit_count()
         assert (
             not self.free & (closed_mask | hourly_rooms)
             and not closed_mask & hourly_rooms

@@ -162,7 +162,8 @@ class Timetable:
         room_slots: defaultdict[tuple[int, Weeks], int] = defaultdict(int)
         rooms_by_week = self._rooms_by_week.copy()
         for start, end in pairwise(positions_in(self._boundaries)):
-            day, slot_count = start // SLOTS_A_DAY, slots_in_common((start, end), hours)
+            day = start // SLOTS_A_DAY
+            slot_count = slots_in_common((start, end), hours)
             indexed = [(week or ALL_WEEKS, by_interval.get(start, 0)) for week, by_interval in rooms_by_week.items()]
             for weeks, occupied_rooms in (*indexed, *self._dated_rooms.get(start, {}).copy().items()):
                 if occupied_rooms:
@@ -248,7 +249,8 @@ class Timetable:
 
         `allocations` and `placements` list all entries, as for `take` and `take_during`. They may be merged.
         """
-        timetable, conflicts = Timetable(calendar), 0
+        timetable = Timetable(calendar)
+        conflicts = 0
         timetable.rooms, timetable._allocation_counts = self.rooms, self._allocation_counts.copy()
         timetable._boundaries = self._boundaries
         unindexed = list(placements)

@@ -325,7 +325,8 @@ class WriteModel:
         if first.type != "Reserved" or second.type != "Confirmed":
             return False
         request_id = first.request_id
-        reserved_body, confirmed_body = _latest_body(first), _latest_body(second)
+        reserved_body = _latest_body(first)
+        confirmed_body = _latest_body(second)
         if reserved_body is None or confirmed_body is None:  # `apply_event` reports the unknown version
             return False
         reserved_event = events.Reserved._make(reserved_body)

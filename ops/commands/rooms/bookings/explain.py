@@ -172,7 +172,9 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
 
 def _describe_room_state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
     """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
-    status, states, closed_in = RoomStatusQuery(history), set[str](), list[str]()
+    status = RoomStatusQuery(history)
+    states = set[str]()
+    closed_in = list[str]()
     term_of_booking: dict[BookedTimes, str] = {}
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
@@ -194,7 +196,8 @@ def _describe_room_state(history: RequestHistory, room: str, today: date, *, was
 def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[BookedTimes, str]) -> str:
     """Say who has a room as the end of a sentence, such as "belongs to Física"."""
     is_shared = any(booking.when.hours or not booking.when.covers_all_times for booking in term_of_booking)
-    names_terms, translate = len(set(term_of_booking.values())) > 1, get_translations(LANGUAGE)
+    names_terms = len(set(term_of_booking.values())) > 1
+    translate = get_translations(LANGUAGE)
     descriptions = []
     for booking, term_name in islice(term_of_booking.items(), SHOWN_MAX):
         occupant = history.booking_by_number(booking.request)
@@ -254,7 +257,8 @@ def _explain_request(
 ) -> ExplainedRequest:
     reason = build_explanation(history, lifecycle.number)
     other_requests = [other for number in reason.others if (other := requests.lifecycle_of(number)) is not None]
-    shortfall, translate = shortfall_of(history, lifecycle.number, reason, today), get_translations(LANGUAGE)
+    shortfall = shortfall_of(history, lifecycle.number, reason, today)
+    translate = get_translations(LANGUAGE)
     lifecycle_steps = list(describe_lifecycle_steps(history, lifecycle.number, translate))
     people = []
     for seq in dict.fromkeys(step.seq for step in lifecycle_steps):
@@ -285,7 +289,8 @@ def _count_unseated(booking: Booking) -> int:
 
 
 def _explanation_lines(explanation: ExplainedRequest) -> Iterator[str]:
-    lifecycle, translate = explanation.lifecycle, get_translations(LANGUAGE)
+    lifecycle = explanation.lifecycle
+    translate = get_translations(LANGUAGE)
     yield printable_text(f"{lifecycle.display_label}, {lifecycle.faculty}, term {lifecycle.term}: {lifecycle.result}")
     yield f"transaction  {printable_text(lifecycle.transaction_id)}"
     for title, rooms in (
@@ -334,7 +339,8 @@ def _print_why_not(explanation: ExplainedRequest) -> None:
 
 
 def _print_shortfall(explanation: ExplainedRequest) -> None:
-    shortfall, translate = explanation.shortfall, get_translations(LANGUAGE)
+    shortfall = explanation.shortfall
+    translate = get_translations(LANGUAGE)
     rows = [
         {
             "room": "" if line else rooms,

@@ -88,9 +88,11 @@ def release(
     """
     config = current_configuration(cluster, local_log(cluster))
     sender = SubmissionOptions(principal, cluster, output, is_dry_run)
-    attempt, (days, during) = sender.attempt(reason, change_id, read_seq), limits.parse()
+    attempt = sender.attempt(reason, change_id, read_seq)
+    days, during = limits.parse()
     part = BookingRelease(days=days, during=during, rooms=(room,) if room else ())
-    history, is_abbreviated = RequestHistory(), may_be_abbreviated(transaction)
+    history = RequestHistory()
+    is_abbreviated = may_be_abbreviated(transaction)
     try:
         history = local_log(cluster).current()
     except LogOutdated:

@@ -156,7 +156,8 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
 
     Raise click's Exit with the exit status, or OperationError, ConfigError or KeysError.
     """
-    config, faculty_id = current_configuration(cluster), booking.faculty
+    config = current_configuration(cluster)
+    faculty_id = booking.faculty
     actor = Actor.with_key(principals.program(faculty_id))
     plan = plan_booking(lambda: local_log(cluster).current(), config, actor, booking)
     print_notes(plan.notes)
@@ -167,7 +168,8 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
         if not sys.stdin.isatty():
             raise click.UsageError("--review requires a terminal")
     cluster_flags = cluster.cluster_flag
-    sender, check_name = Sender.for_command(config), partial(refuse_similar_name, cluster, config, faculty_id)
+    sender = Sender.for_command(config)
+    check_name = partial(refuse_similar_name, cluster, config, faculty_id)
     _require_faculty(sender, faculty_id)
     interrupt_on_signals()
     start_s = time.monotonic()

@@ -17,7 +17,8 @@ def refuse_similar_name(
 ) -> Res | None:
     """Return the faculty's refusal if a new name resembles a configured one. The primary knows only used names."""
     programs = next((faculty.programs for faculty in config.faculties if faculty.id == faculty_id), {})
-    name, configured_names = request.program, programs.values()
+    name = request.program
+    configured_names = programs.values()
     if not request.checks or name in configured_names:
         return None
     similar_names = SimilarNameIndex(configured_names).similar_names(name)

@@ -120,7 +120,8 @@ def move(
     """
     if allow_unplaced and to is not None:
         raise click.UsageError("--allow-unplaced cannot be combined with OTHER")
-    rooms, hours = (room,) if to is None else (room, to), parse_hours_option(when)
+    rooms = (room,) if to is None else (room, to)
+    hours = parse_hours_option(when)
     flags = "" if when is None else pasteable_option("--when", when), "--allow-unplaced" if allow_unplaced else ""
     draft = _draft_room_correction(
         "room move",
@@ -261,10 +262,12 @@ def undo(seq: int | None, is_whole_term: bool, yes: bool, options: _CorrectionOp
       aulario room undo --reason "wrong room"
       aulario room undo 1532 --whole-term --reason "the painting never happened"
     """
-    attempt, term = options.attempt(), options.cluster.load_configuration().term
+    attempt = options.attempt()
+    term = options.cluster.load_configuration().term
     # Only an operator's commands name an account in the log.
     caller = invoking_user_name() if options.principal.kind == "operator" else Attribution()
-    history, sender = local_log(options.cluster).current(), options.submission_options
+    history = local_log(options.cluster).current()
+    sender = options.submission_options
     now = None if is_whole_term else current_moment()  # only loading the history sets the logged time zone
     base = attempt.empty_correction(term, options.principal, history.seq)
     seq = seq or last_correction(history, base.actor, caller)
@@ -306,8 +309,10 @@ def _draft_room_correction(
     **changes: Any,
 ) -> CorrectionDraft:
     """Plan a correction of some rooms. `changes` are fields of `TermCorrection`. Raise OperationError."""
-    config, sender = current_configuration(options.cluster, local_log(options.cluster)), options.submission_options
-    attempt, (days, during) = options.attempt(), limits.parse()
+    config = current_configuration(options.cluster, local_log(options.cluster))
+    sender = options.submission_options
+    attempt = options.attempt()
+    days, during = limits.parse()
     correction = TermCorrection(term=config.current_term if term is None else term, days=days, during=during, **changes)
     history = local_log(options.cluster).current()
     plan = plan_correction(history, sender.actor, correction, attempt)

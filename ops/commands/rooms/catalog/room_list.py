@@ -155,7 +155,8 @@ def _room_rows_for_term(history: RequestHistory, term: str, hours: Hours, today:
 
 def _describe_use_by_other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[str, Sequence[str]]:
     """Describe what overlapping terms do with each single room at these times."""
-    term_history, descriptions = history.terms[term], defaultdict[str, list[str]](list)
+    term_history = history.terms[term]
+    descriptions = defaultdict[str, list[str]](list)
     calendar = term_history.calendar_at(history.seq)
     for use in uses_in_other_terms(history, term_history, history.seq):
         if use.times.overlaps(requested_times(calendar, hours)):

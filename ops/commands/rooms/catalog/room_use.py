@@ -63,8 +63,10 @@ def use(
     history = listed_history(cluster)
     term_name = default_term(cluster, history) if term is None else term
     require_term(term_name, history.terms)
-    query, closures = UtilizationQuery(history, term_name, hours), limited_closures(history, term_name).values()
-    total, rows = query.overall(), list(_utilization_rows(query, by))
+    query = UtilizationQuery(history, term_name, hours)
+    closures = limited_closures(history, term_name).values()
+    total = query.overall()
+    rows = list(_utilization_rows(query, by))
     _, _, hours_percent, seats_percent, _ = utilization_figures(total)
     seats = "" if seats_percent is None else f", and {seats_percent} % of their seats are requested then"
     echo(f"{format_count(total.rooms, 'room')}: {hours_percent} % of the hours are used{seats}", err=True)

@@ -194,7 +194,8 @@ def _week_rows_and_notes(
     Raise OperationError for an unknown term, room, building or program.
     """
     require_term(term, history.terms)
-    catalog, translate = history.terms[term].catalog, get_translations("en")
+    catalog = history.terms[term].catalog
+    translate = get_translations("en")
     try:
         filters = resolve_filters(history, term, catalog.current_rooms, typed_filters)
     except UnknownName as error:

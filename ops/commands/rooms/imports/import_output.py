@@ -60,7 +60,8 @@ class ProgressLine:
     """A line on stderr that is overwritten as work proceeds. It is shown only on a terminal."""
 
     def __init__(self) -> None:
-        self._is_terminal, self._last_shown_s = sys.stderr.isatty(), 0.0
+        self._is_terminal = sys.stderr.isatty()
+        self._last_shown_s = 0.0
 
     @property
     def is_due(self) -> bool:
@@ -84,7 +85,8 @@ class ProgressLine:
 
 def print_section_list_changes(report: ImportReport, preview: ListPreview) -> None:
     """Print the counts, and then each row that changes a booking, conflicts with one or has left the list."""
-    translate, rows = get_translations(LANGUAGE), report.results_by_kind
+    translate = get_translations(LANGUAGE)
+    rows = report.results_by_kind
     echo(", ".join(translate(f"imports.counts.{kind}", count=number) for kind, number in report.counts_by_kind.items()))
     if displaced := report.rows_losing_named_rooms:
         echo(f"\n{translate('imports.headings.displaced', count=len(displaced))}:")
@@ -160,7 +162,8 @@ def print_room_plan(report: ImportReport, preview: ListPreview) -> None:
         benefit = "assign more" if preview.unassigned_reasons else "seat the sections that are over capacity"
         echo(f"--move may {benefit} by moving existing allocations to other rooms.")
     print_moves(preview)
-    slots, unplaced = list(full_slots_in_words(preview, translate)), report.results_by_kind[RowKind.UNPLACED]
+    slots = list(full_slots_in_words(preview, translate))
+    unplaced = report.results_by_kind[RowKind.UNPLACED]
     _print_full_slots(slots)
     _print_unplaced_sections(unplaced, preview)
     if preview.moves or slots or unplaced:
@@ -217,7 +220,8 @@ def print_import_suggestions(parsed_file: RequestImport, *, offers_rooms: bool) 
             "--keep-rooms keeps those rooms."
         )
     if groups := parsed_file.combinable_listings:
-        sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], translate)
+        sections = sum(len(group.members) for group in groups)
+        example = cross_listing_in_words(groups[0], translate)
         echo(f"{sections} sections appear to be taught together, such as {printable_text(example)}.")
         echo(f"--cross-listed would combine them into {format_count(len(groups), 'request')}.\n")
 

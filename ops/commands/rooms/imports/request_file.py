@@ -113,9 +113,11 @@ def import_request_file(
     if options.keep_columns and not options.columns:
         raise click.UsageError("--keep-columns needs --columns")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    config, assume_yes = current_configuration(cluster, local_log(cluster)), options.yes
+    config = current_configuration(cluster, local_log(cluster))
+    assume_yes = options.yes
     is_default_term = term is None
-    term, log = config.current_term if term is None else term, local_log(cluster)
+    term = config.current_term if term is None else term
+    log = local_log(cluster)
     new_faculties = FacultiesToAdd(cluster, config, options.add_faculties, options.confirmed_faculties, yes=assume_yes)
     try:
         reader = ListReader.for_term(log.current(), config, term, options.list_name or "").with_log(LocalImportLog(log))
@@ -322,7 +324,9 @@ def _summarize_preview(preview: ListPreview | None) -> str:
 
 def _send_import_and_report(job: _TerminalImport, sender: Sender, cluster: ClusterOptions, output: str) -> int:
     """Submit all requests, print the results and return the exit status."""
-    parsed_file, preview, start_s = job.parsed_file, job.preview, time.monotonic()
+    parsed_file = job.parsed_file
+    preview = job.preview
+    start_s = time.monotonic()
     has_plan = bool(preview and (preview.plan or preview.planned_rooms))
     submission = job.prepare_submission(sender, pauses_on_mismatch=has_plan or not job.skips_confirmation)
     try:

@@ -71,7 +71,8 @@ def undo_import(
       aulario undo-import --dry-run --dir cluster
       aulario undo-import 1532 --yes
     """
-    log, actor = LocalImportLog(local_log(cluster)), Actor.with_key(principal)
+    log = LocalImportLog(local_log(cluster))
+    actor = Actor.with_key(principal)
     preview = preview_undo(log, actor, int(which) if which and which.isdecimal() else which, whole_term=is_whole_term)
     imported, plan = preview.imported, preview.plan
     echo(printable_text(_describe_import(imported, local_log(cluster).current())), err=True)

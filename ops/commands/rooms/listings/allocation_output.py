@@ -140,7 +140,9 @@ def print_changes(
     seqs_by_request = defaultdict(list)
     for single_change in steps:
         seqs_by_request[single_change.allocation.request].append(single_change.changed_seq)
-    rows, extra_fields, optional_columns = [], [], dict.fromkeys(_CHANGE_DETAILS)
+    rows = []
+    extra_fields = []
+    optional_columns = dict.fromkeys(_CHANGE_DETAILS)
     for change in changes:
         booking = history.booking_by_number(change.allocation.request)
         seqs = seqs_by_request.get(booking.number, [change.changed_seq])

@@ -200,7 +200,8 @@ def _rows_by_program(
 def _extra_fields_by_program(
     history: RequestHistory, sections: Sequence[PlacedSection]
 ) -> Mapping[_Program, Mapping[str, str]]:
-    cross_listed, dates = defaultdict[_Program, list[str]](list), defaultdict[_Program, list[str]](list)
+    cross_listed = defaultdict[_Program, list[str]](list)
+    dates = defaultdict[_Program, list[str]](list)
     for section in sections:
         program = _program_key(history, section.request)
         cross_listed[program] += section.fit.also

@@ -192,10 +192,8 @@ def _replay_and_verify(
     gc.disable()  # the state only grows, so collections would rescan it for nothing
     with open_log_readonly(source.data_dir) as log:
         check_backup_is_complete(source.data_dir, log)
-        commit_seq, end_seq = (
-            last_seq_to_read(log, source.replicated_seq),
-            last_seq_to_read(log, source.replicated_seq, log_point),
-        )
+        commit_seq = last_seq_to_read(log, source.replicated_seq)
+        end_seq = last_seq_to_read(log, source.replicated_seq, log_point)
         since_seq = None if since_point is None else since_point.resolve_seq(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise OperationError(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
@@ -222,7 +220,8 @@ def _replay_and_verify(
             lambda batches: replayed.apply_verified(batches, next(verdicts)),
             event_digest,
         )
-    digest, history = short_hash(state_digest(replayed.state).hex(), err=True), replayed.history
+    digest = short_hash(state_digest(replayed.state).hex(), err=True)
+    history = replayed.history
     if skipped and not any(selected.select_allocations(history)):  # other terms may explain an empty result
         with open_log_readonly(source.data_dir) as log:
             history = RequestHistory.of(read_batches_until(log, 1, end_seq))

@@ -94,7 +94,8 @@ def print_file_with_rooms(
     from ops.services.imports.write_back import copy_file_with_rooms
 
     assert into.path is not None
-    term, config = allocation_filter.term or default_term(cluster, history), find_config_for_log(cluster, history)
+    term = allocation_filter.term or default_term(cluster, history)
+    config = find_config_for_log(cluster, history)
     require_term(term, history.terms)
     faculties = {**history.faculties, **(config.faculty_names() if config else {})}
     options = ReadOptions(

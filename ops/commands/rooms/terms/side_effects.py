@@ -14,7 +14,9 @@ def with_side_effects(
     details: ReplyDetails, history: RequestHistory, name: str, receipt: Receipt | None
 ) -> ReplyDetails:
     """Add `opened` and `warnings` to the details of a successful command."""
-    term, rules, notes = history.terms.get(name), history.rules(name), []
+    term = history.terms.get(name)
+    rules = history.rules(name)
+    notes = []
     is_new = False
     if term is not None and receipt is not None:
         # The events of one command are in one batch, and share its time.

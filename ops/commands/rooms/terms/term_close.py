@@ -79,7 +79,8 @@ def _describe_closing_effect(name: str, cluster: ClusterOptions) -> str | None:
     if term.closed_seq is not None:
         return None
     effects = preview_closing(history, name)
-    allocations, rooms = format_count(effects.allocations, "allocation"), format_count(effects.rooms, "room")
+    allocations = format_count(effects.allocations, "allocation")
+    rooms = format_count(effects.rooms, "room")
     proposals = format_count(effects.proposals, "pending proposal")
     return f"Closing term {printable_text(name)} ends {allocations} in {rooms}, and {proposals}."
 

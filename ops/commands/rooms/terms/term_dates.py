@@ -165,7 +165,8 @@ def _read_change_details(
     command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None
 ) -> ReplyDetails:
     """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
-    history, seq = local_log(cluster).after(receipt), 0 if receipt is None else receipt.seq
+    history = local_log(cluster).after(receipt)
+    seq = 0 if receipt is None else receipt.seq
     if history is None or (calendar := find_term_calendar(history, command.term, {})) is None:
         return build_effect_details(None, output)
     details = _build_reply_details(calendar, applied_effects(history, command, seq, today()), output)

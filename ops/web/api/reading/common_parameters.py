@@ -45,7 +45,8 @@ async def select_term(api: ApiContext, term: str | None, as_of: int | None = Non
     """Return a term, now or after event `as_of`. Raises a 404 or 409."""
     if as_of is not None:
         await require_seq_in_log(api, "as_of", as_of)
-    term_name, seq = api.term(term), api.history.seq if as_of is None else as_of
+    term_name = api.term(term)
+    seq = api.history.seq if as_of is None else as_of
     term_history = api.history.terms.get(term_name)
     if term_history is not None and term_history.opened_seq <= seq:
         return TermState(

@@ -79,7 +79,8 @@ class _DayCache:
     async def day(self, query: DayQuery, reader: Reader) -> Day:
         history = self._api.history
         hidden_terms = None if reader.is_staff else frozenset(terms_being_prepared(history))
-        key, now = (query.term, query.room, query.date, hidden_terms), time_zone.now()
+        key = (query.term, query.room, query.date, hidden_terms)
+        now = time_zone.now()
         slot = now.timestamp() // (60 * SLOT_MINUTES)  # meetings and days begin and end only between slots
         sign = self._cached_days.get(key)
         if sign is None or sign.slot != slot or self._is_outdated(sign):
@@ -97,8 +98,10 @@ class _DayCache:
         self, query: DayQuery, now: dt.datetime, reader: Reader
     ) -> tuple[Day, Mapping[str, Sequence[str]]]:
         """Return the response, and the single rooms of each term that it depends on."""
-        api, today = self._api, now.date()
-        date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
+        api = self._api
+        today = now.date()
+        date = query.date or today
+        next_days = [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
         names_by_day = {
             day: [query.term] if query.term else api.room_maps.terms_for_date(day) for day in (date, *next_days)
         }

@@ -65,7 +65,8 @@ class EventFeed:
     """Serve the events that `follower` has applied. Create it before the follower starts. It is idle until read."""
 
     def __init__(self, follower: LogFollower, data_dirs: Sequence[Path]) -> None:
-        self._history, self._data_dirs = follower.history, list(data_dirs)
+        self._history = follower.history
+        self._data_dirs = list(data_dirs)
         self._recent_batches_by_seq: OrderedDict[int, bytes] = OrderedDict()
         """Encoded batches by their first event."""
         self._cached_windows: list[_Window] = []

@@ -68,7 +68,9 @@ class _ConcurrencyLimit:
     """Limit how many calls of one kind are open."""
 
     def __init__(self, kind: str, limit: int) -> None:
-        self._call_kind, self._limit, self._open_call_count = kind, limit, 0
+        self._call_kind = kind
+        self._limit = limit
+        self._open_call_count = 0
 
     @contextmanager
     def acquire_slot(self) -> Iterator[None]:
@@ -163,7 +165,8 @@ async def _stream_events(call: Call, after_seq: int, parameters: EventQuery) -> 
 
 
 async def _wait_for_events(call: Call, after_seq: int, seconds: float) -> None:
-    api, deadline_s = call.api, time.monotonic() + seconds
+    api = call.api
+    deadline_s = time.monotonic() + seconds
     while api.history.seq <= after_seq and not api.is_stopping() and (left_s := deadline_s - time.monotonic()) > 0:
         api.follower.poll_quickly()
         await api.get_service(EventReaders).feed.wait(after_seq, min(left_s, CHECK_S))

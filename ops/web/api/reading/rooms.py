@@ -109,7 +109,8 @@ def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
 
 
 def _select_room_states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[RoomState]:
-    states, today = api.get_service(_RoomStateCache), time_zone.today()
+    states = api.get_service(_RoomStateCache)
+    today = time_zone.today()
     if parameters.free_for is None and parameters.free_at is None:
         return states.get_room_states(term, today=today)
     searches = [] if parameters.free_for is None else list(_upcoming_hours_by_term(api, term, parameters.free_for))

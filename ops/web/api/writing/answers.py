@@ -74,7 +74,9 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
     Needs `faculty:F`; an operator may also answer a pending request, and its owner may withdraw it by rejecting. The
     first answer counts; later ones return its result.
     """
-    api, faculty_id, transaction_id = call.api, faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
+    api = call.api
+    faculty_id = faculty_id_from_path(call.api, parameters)
+    transaction_id = normalize_nfc(parameters.id)
     if call.person.is_requester:
         require_own_booking(call, faculty_id, transaction_id)
     elif booking := find_owned_booking(api, faculty_id, transaction_id):

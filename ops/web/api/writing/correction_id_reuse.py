@@ -44,7 +44,8 @@ class CorrectionCalls:
 
     def was_event_caused_by_call(self, seq: int, digest: str, correction: TermCorrection, reason: str) -> bool:
         """Return whether event `seq` answers the call that has this digest."""
-        attribution, note = self._history.attribution(seq), self._history.event_summary(seq)
+        attribution = self._history.attribution(seq)
+        note = self._history.event_summary(seq)
         if attribution is not None and attribution.request_digest:
             return attribution.request_digest == digest
         # The event may be older than this process, or come from a command.

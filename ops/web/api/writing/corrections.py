@@ -134,14 +134,16 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     """
     only_amends = not (body.changes or body.closes or body.reopens)
     call.person.actor.role_for([each.faculty_id for each in body.amendments if only_amends])  # a 403 comes first
-    api, correction = call.api, _parse_correction(call.api, body)
+    api = call.api
+    correction = _parse_correction(call.api, body)
     attempt = Attempt(
         id=validate_name("id", parameters.id),
         reason=validate_name("reason", body.reason),
         may_be_retry=bool(body.amendments) and not body.dry_run,  # only they become invalid by taking effect
     )
     plan = correct.plan_correction(api.history, call.person.actor, correction, attempt)
-    command, digest = plan.command, request_digest(body)
+    command = plan.command
+    digest = request_digest(body)
     if len(command.changes) > PLACEMENT_CHANGES_MAX:
         raise invalid_field_error("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
     request = correction_request(command._replace(attribution=Attribution(request_digest=digest)))

@@ -51,7 +51,8 @@ async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
         preview = await job.preview(parameters.id, whole_term=parameters.whole_term)
     except OperationError as error:
         raise import_error(error) from None
-    imported, outcome = preview.imported, preview.plan.all_changes()
+    imported = preview.imported
+    outcome = preview.plan.all_changes()
     if preview.plan.has_changes and not parameters.dry_run:
         call.record_in_audit_trail("undid an import", term=imported.term, id=parameters.id)
         try:

@@ -53,8 +53,11 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
 
     Needs an operator, `faculty:F` or the booking's owner. In a running term, meetings before today keep their rooms.
     """
-    api, faculty_id, transaction_id = call.api, faculty_id_from_path(call.api, parameters), normalize_nfc(parameters.id)
-    actor, faculty = call.person.actor, principals.faculty(faculty_id)
+    api = call.api
+    faculty_id = faculty_id_from_path(call.api, parameters)
+    transaction_id = normalize_nfc(parameters.id)
+    actor = call.person.actor
+    faculty = principals.faculty(faculty_id)
     if actor.owner:
         require_own_booking(call, faculty_id, transaction_id)
         if parameters.dry_run:
@@ -63,7 +66,8 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
         actor = actor._replace(roles=(faculty,))
     else:
         actor.role_for([faculty_id])  # a 403 comes first
-    key, reason = (faculty_id, transaction_id), parameters.reason and validate_name("reason", parameters.reason)
+    key = (faculty_id, transaction_id)
+    reason = parameters.reason and validate_name("reason", parameters.reason)
     release = BookingRelease(days=DayRange(parameters.first, parameters.until, parameters.on, parameters.whole_term))
     _, booking = current_booking(api.history, *key) or ("", None)
     try:
@@ -72,16 +76,20 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
         raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION) from None
     except AlreadyCancelled:  # the call has no id, so this is how a retry is recognized
         return _cancellation_result(booking, None, None, [])
-    command, request = plan.command, command_to_request(plan.command)
+    command = plan.command
+    request = command_to_request(plan.command)
     if parameters.dry_run:
-        effects, receipt, note = (await preview_command(api, command)).effects, None, None
+        effects = (await preview_command(api, command)).effects
+        receipt = None
+        note = None
     else:
         record = partial(
             call.record_in_audit_trail, "released rooms", transaction=transaction_id, reason=command.reason
         )
         reply = require_result(await api.commands.send_admin_command(plan.role, request, record, call.person))
         assert isinstance(reply, Res | TermChangeReply), "only a CIE is answered with CER"
-        receipt, note = to_api_receipt(reply.receipt), ignored_start_date_warning(request, reply)
+        receipt = to_api_receipt(reply.receipt)
+        note = ignored_start_date_warning(request, reply)
         await wait_until_readable(api, receipt.seq if receipt else 0)
         effects = applied_effects(api.history, command, receipt.seq if receipt else 0, today())
         note = note or (plain_reason(reply) if isinstance(reply, Res) else None)

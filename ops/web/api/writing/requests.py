@@ -112,10 +112,12 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     Needs `program:F/*` or, with `hold`, `faculty:F`. A denial is a result, not an error. A requester names a `room`
     and its meeting times, and gets `HELD` until a coordinator answers, unless the room needs no approval.
     """
-    api, faculty_id = call.api, faculty_id_from_path(call.api, parameters)
+    api = call.api
+    faculty_id = faculty_id_from_path(call.api, parameters)
     if not call.person.is_requester:  # a 403 comes first
         call.require_principal(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
-    actor, term = call.person.actor, api.term(body.term)
+    actor = call.person.actor
+    term = api.term(body.term)
     booking = NewBooking(
         id=validate_name("id", parameters.id),
         faculty=faculty_id,
@@ -132,7 +134,8 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
         booking.rooms = [_require_single_room(api, term, body)]
     if body.hold or actor.owner:
         return await _hold_rooms(call, booking)
-    request, transaction_id = plan_booking(lambda: api.history, api.config, actor, booking).command, booking.id
+    request = plan_booking(lambda: api.history, api.config, actor, booking).command
+    transaction_id = booking.id
     if awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record_in_audit_trail, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
@@ -216,7 +219,8 @@ async def _send_reserve(call: Call, reserve: Reserve, act: str) -> RequestResult
         return await build_request_result(call, faculty_id, require_result(reply))
     if await wait_for_request_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
         raise not_yet_readable_error()
-    rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc_datetime(reply.deadline_us)
+    rooms = [*reply.classrooms, *reply.mobile, *reply.labs]
+    deadline = utc_datetime(reply.deadline_us)
     result = RequestResult(
         reply.transaction_id,
         "HELD",

@@ -43,7 +43,8 @@ class SectionImport:
         sender = None if self.is_preview else sender_for_user(api.config, api.follower, person)
         log = FollowedLog(api.config, api.follower, api.workers)
         sent_counts: list[int] = []
-        loop, earlier_imports = asyncio.get_running_loop(), self._latest_imports()
+        loop = asyncio.get_running_loop()
+        earlier_imports = self._latest_imports()
 
         def on_send(request_count: int) -> None:
             asyncio.run_coroutine_threadsafe(self._refuse_if_abandoned(earlier_imports), loop).result(TIME_LIMIT_S)

@@ -137,7 +137,8 @@ class OidcSessions:
     def provider(self) -> ProviderClient:
         from ops.web.authentication.oidc.provider import ProviderClient
 
-        settings, secret = self._require_settings(), self._read_client_secret()
+        settings = self._require_settings()
+        secret = self._read_client_secret()
         if self._provider is None or (self._provider.settings, self._provider.client_secret) != (settings, secret):
             self._provider = ProviderClient(settings, secret)
         return self._provider

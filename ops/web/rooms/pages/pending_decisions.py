@@ -97,7 +97,8 @@ def _section_row(
     translate: Translations,
 ) -> DecisionRow:
     action, url = "show", f"/solicitudes/{section.request}"
-    dismiss_url, swap = None, find_swap_for_crowded(history, overview, section)
+    dismiss_url = None
+    swap = find_swap_for_crowded(history, overview, section)
     # For a removed person's booking, the choice between a successor and cancelling is on its page.
     if person and principal_for_faculty(person, section.faculty_id) is not None and not section.removed_account:
         dismiss_url = f"{url}/descartar?volver=hoy" if section.is_denied else None
@@ -106,7 +107,9 @@ def _section_row(
         elif swap and (
             own_swap := swap if person.operator else find_swap_for_crowded(history, overview, section, person.actor)
         ):
-            swap, action, url = own_swap, "swap", _swap_url(section) or url
+            swap = own_swap
+            action = "swap"
+            url = _swap_url(section) or url
         elif section.room is not None and not section.free_rooms:
             action, url = "change", f"{url}/cambiar"
         else:  # the page of a denied request explains what would have got it a room
@@ -134,10 +137,12 @@ def _closure_row(
     rooms = closure.rooms
     name = ", ".join(rooms[:NAMED]) + (f" {translate('today.more', count=len(rooms) - NAMED)}" if rooms[NAMED:] else "")
     if operator_principal(person) is None:
-        action, url = "show", f"/aulas/semana?{urlencode({'periodo': term, 'aula': rooms[0]})}"
+        action = "show"
+        url = f"/aulas/semana?{urlencode({'periodo': term, 'aula': rooms[0]})}"
     else:
         query: dict[str, object] = {"periodo": term, "accion": REOPEN, "aula": rooms}
         if not closure.when.covers_all_times and (days := closure.when.occurrences()):
             query |= {"desde": days[0].day, "hasta": days[-1].day}
-        action, url = "reopen", f"/aulas/corregir?{urlencode(query, doseq=True)}"
+        action = "reopen"
+        url = f"/aulas/corregir?{urlencode(query, doseq=True)}"
     return DecisionRow(name, closure_in_words(closure, translate), action, url, len(rooms))

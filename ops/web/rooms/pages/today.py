@@ -50,11 +50,13 @@ def build_routes(
     answer_results: ResultStore,
 ) -> Sequence[PageRoute]:
     """Return the routes of the start page."""
-    history, cache = follower.history, OverviewCache(follower.history, config)
+    history = follower.history
+    cache = OverviewCache(follower.history, config)
 
     def load_overview_and_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
-        params, translate = request.query_params, translations_for(request)
+        params = request.query_params
+        translate = translations_for(request)
         try:
             day = parse_date(params["fecha"]) if params.get("fecha") else None
         except InvalidDates:
@@ -72,9 +74,12 @@ def build_routes(
         return overview, cache.day(overview.availability, day)
 
     async def show_start_page(request: Request) -> Response:
-        now, translate, person = time_zone.now(), translations_for(request), current_user(request)
+        now = time_zone.now()
+        translate = translations_for(request)
+        person = current_user(request)
         overview, day = load_overview_and_day(request, now)
-        faculty_ids, params = user_faculty_ids(person), request.query_params
+        faculty_ids = user_faculty_ids(person)
+        params = request.query_params
         number = max(_parse_optional_int(params.get("pagina", "")) or 1, 1)
         is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
         return render_template(

@@ -73,18 +73,17 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
     def render_access_page(
         request: Request, status: int = 200, template: str = "rooms/access.html", **values: Any
     ) -> Response:
-        person, people, translate = (
-            signed_in_user(request),
-            get_site_context(request).sessions,
-            translations_for(request),
-        )
+        person = signed_in_user(request)
+        people = get_site_context(request).sessions
+        translate = translations_for(request)
         available = set(people.local_principals())
         faculties = {
             str(faculty_id): name
             for faculty_id, name in ordered_faculties(config.faculty_names(), history).items()
             if {principals.faculty(faculty_id), principals.program(faculty_id)} <= available
         }
-        grants, grantable = _manageable_grants(person, people)[::-1], _grantable_principals(person, history)
+        grants = _manageable_grants(person, people)[::-1]
+        grantable = _grantable_principals(person, history)
         roles = _token_roles(person, ordered_faculties(config.faculty_names(), history), translate)
         query = clean_text(request.query_params.get("buscar", ""))
 
@@ -164,16 +163,20 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         return {}
 
     def change_role(request: Request, form: FormData) -> Response:
-        account, role = _require_account(form["asigna"]), _require_role(form, NO_ROLE)
+        account = _require_account(form["asigna"])
+        role = _require_role(form, NO_ROLE)
         faculty_ids = list(map(str, form.getlist("facultad")))
         if errors := find_faculty_errors(request, role, faculty_ids):
             return render_person_page(request, account, 400, errors=errors, role=role, coordinated=faculty_ids)
         return assign_role(request, account, role, faculty_ids, config.faculty_names())
 
     def add_account(request: Request, form: FormData) -> Response:
-        name, translate = clean_text(str(form.get("nombre", ""))), translations_for(request)
-        role, faculty = _require_role(form), str(form.get("facultad", ""))
-        errors, logged = find_faculty_errors(request, role, [faculty]), history.directory.person(name)
+        name = clean_text(str(form.get("nombre", "")))
+        translate = translations_for(request)
+        role = _require_role(form)
+        faculty = str(form.get("facultad", ""))
+        errors = find_faculty_errors(request, role, [faculty])
+        logged = history.directory.person(name)
         if not logged.account:
             errors["nombre"] = translate("access.bad_address")
         elif logged.is_blocked or logged.roles:
@@ -183,14 +186,14 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         return assign_role(request, logged.account, role, [faculty], config.faculty_names())
 
     def create_link(request: Request, form: FormData) -> Response:
-        person, people, translate = (
-            signed_in_user(request),
-            get_site_context(request).sessions,
-            translations_for(request),
-        )
+        person = signed_in_user(request)
+        people = get_site_context(request).sessions
+        translate = translations_for(request)
         name = clean_text(str(form.get("nombre", "")))
-        role, faculty = _require_role(form), str(form.get("facultad", ""))
-        errors, questioned = find_faculty_errors(request, role, [faculty]), ""
+        role = _require_role(form)
+        faculty = str(form.get("facultad", ""))
+        errors = find_faculty_errors(request, role, [faculty])
+        questioned = ""
         if find_name_error(name) or len(name) > NAME_CHARS_MAX:
             errors["nombre"] = translate("access.bad_name", limit=NAME_CHARS_MAX)
         elif history.directory.person(name).is_blocked:
@@ -200,7 +203,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         elif role == REQUESTER and not is_account_name(name):
             errors["nombre"] = translate("access.bad_account")
         elif role == REQUESTER and form.get("confirmado") != name and (similar := similar_account(people, name)):
-            errors["nombre"], questioned = translate("access.similar_account", name=name, similar=similar), name
+            errors["nombre"] = translate("access.similar_account", name=name, similar=similar)
+            questioned = name
         if not errors:
             try:
                 code = people.create_named_link(person, name, _principals_for_role(role, faculty, person, people))
@@ -227,13 +231,13 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
         return _revoke_selected_grants(request, lambda grant: grant in named)
 
     def create_token(request: Request, form: FormData) -> Response:
-        person, people, translate = (
-            signed_in_user(request),
-            get_site_context(request).sessions,
-            translations_for(request),
-        )
-        name, role = normalize_nfc(str(form.get("nombre", "")).strip()), str(form.get("permisos", ""))
-        selected, is_confirmed = list(map(str, form.getlist("como"))), form.get("confirmado") == name
+        person = signed_in_user(request)
+        people = get_site_context(request).sessions
+        translate = translations_for(request)
+        name = normalize_nfc(str(form.get("nombre", "")).strip())
+        role = str(form.get("permisos", ""))
+        selected = list(map(str, form.getlist("como")))
+        is_confirmed = form.get("confirmado") == name
         chosen = selected or role.split()
         show_errors = partial(render_access_page, request, 400, token_name=name, token_role=role, chosen=selected)
         grantable = _grantable_principals(person, history)
@@ -269,7 +273,8 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
 
 
 def _revoke_selected_grants(request: Request, is_selected: Callable[[AccessGrant], bool], **query: str) -> Response:
-    person, people = signed_in_user(request), get_site_context(request).sessions
+    person = signed_in_user(request)
+    people = get_site_context(request).sessions
     is_shared = revoke_grants(people, person, list(filter(is_selected, _manageable_grants(person, people))))
     url = URL(request.scope["path"] if is_shared else f"{request.scope['path']}?{LOCAL_ONLY}")
     return RedirectResponse(url.include_query_params(**query), 303)

@@ -38,7 +38,8 @@ def import_rows_by_term(
     rows: dict[str, list[ImportRow]] = {}
     unlisted_files = list(files)
     for logged in list_imports(history):
-        summary, first_seq = summarize_import(history, logged), logged.seqs[0]
+        summary = summarize_import(history, logged)
+        first_seq = logged.seqs[0]
         file = next((file for file in unlisted_files if file.import_id == logged.id), None)
         if file is not None:
             unlisted_files.remove(file)

@@ -96,8 +96,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
 
     async def show_log_page(request: Request) -> Response:
         verifier.verify_if_stale()
-        params, translate, last = request.query_params, translations_for(request), follower.history.seq
-        filters, reader = LogFilters(params, follower.history, translate), signed_in_user(request).reader
+        params = request.query_params
+        translate = translations_for(request)
+        last = follower.history.seq
+        filters = LogFilters(params, follower.history, translate)
+        reader = signed_in_user(request).reader
         search = partial(filters.matching_events, _parse_optional_int(params.get("antes", "")), EVENTS + 1)
         # Comparing the meetings of years of events takes seconds.
         events = await get_site_context(request).page_workers.call(search) if filters.values["pasadas"] else search()
@@ -152,7 +155,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: L
 
 def _undoable_import_id(request: Request, follower: LogFollower, seq: int) -> str | None:
     """Return the id of the import that an event belongs to, if the user may change the event's request."""
-    person, booking = current_user(request), follower.history.booking_of_event(seq) if seq else None
+    person = current_user(request)
+    booking = follower.history.booking_of_event(seq) if seq else None
     actor = operator_principal(person) if booking is None else principal_for_faculty(person, booking.faculty_id)
     return None if actor is None else import_of_event(follower.history, seq)
 
@@ -202,18 +206,17 @@ async def _room_map_at_event(
 ) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
-    described, digest, term = (
-        _describe_event(event, follower, reader, translate),
-        await follower.batch_hash_at(seq),
-        _term_of_event(event, follower),
-    )
+    described = _describe_event(event, follower, reader, translate)
+    digest = await follower.batch_hash_at(seq)
+    term = _term_of_event(event, follower)
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
     room_map = map_builder.get_room_map(term, seq)
     changed_rooms, sentences = _room_state_changes(follower, room_map, seq, translate)
 
     history = follower.history
-    steps, updates = list(map(reader.view_step, history.steps_at(seq))), list(closure_updates(history, term, seq))
+    steps = list(map(reader.view_step, history.steps_at(seq)))
+    updates = list(closure_updates(history, term, seq))
     moves = [move for revision in revisions_at(history, seq) for move in revision.moves]
     changed_rooms.update(update.room for update in updates)
     changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)
@@ -248,7 +251,8 @@ def _room_state_changes(
 ) -> tuple[set[str], list[str]]:
     """Return the rooms whose state event `seq` changed, and a sentence for each new state."""
     previous_states = {cell.room.id: cell.state for cell in follower.room_status.rooms(room_map.term, seq - 1)}
-    changed_rooms, counts = set(), Counter[str]()
+    changed_rooms = set()
+    counts = Counter[str]()
     for cell in room_map.cells:
         if cell.room.id not in previous_states:
             counts["log.opened"] += 1

@@ -31,7 +31,8 @@ class LogFilters:
     """The filters in a query string. `errors` has a translated message for each invalid field."""
 
     def __init__(self, params: Mapping[str, str], history: RequestHistory, translate: Translations) -> None:
-        self._history, self._translate = history, translate
+        self._history = history
+        self._translate = translate
         self.values = {name: params.get(name, "").strip() for name in FIELDS}
         self.errors: dict[str, str] = {}
         self.day = self._read_date("fecha")

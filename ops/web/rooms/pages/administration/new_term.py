@@ -45,8 +45,10 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Pag
         return render_form(request)
 
     async def open_term(request: Request) -> Response:
-        form, translate = await read_form(request), translations_for(request)
-        name, source = clean_text(str(form.get("periodo", ""))), str(form.get("origen", ""))
+        form = await read_form(request)
+        translate = translations_for(request)
+        name = clean_text(str(form.get("periodo", "")))
+        source = str(form.get("origen", ""))
         show_error = partial(render_form, request, name, copies_rules="reglas" in form)
         try:
             check_new_term_name(history, name)
@@ -58,7 +60,8 @@ def build_routes(history: RequestHistory, sender: CommandSender) -> Sequence[Pag
                 query["sin_reglas"] = "1"
             return RedirectResponse(url_with_query("/periodos", query) + "#import-rooms", 303)
 
-        action, catalog = PageAction(request, "gave a term its rooms", term=name), history.terms[source].catalog
+        action = PageAction(request, "gave a term its rooms", term=name)
+        catalog = history.terms[source].catalog
         plan = plan_opening(action.person.actor, TermRoomList(name, catalog), may_release=False)
         reply = await action.send(sender, plan.command, plan.role)
         if reply is None or isinstance(reply, Res):

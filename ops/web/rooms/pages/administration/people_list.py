@@ -67,7 +67,8 @@ def search_people(
     for name in (*history.owners, *history.list_instructors()):
         row_of(name)
 
-    words, matches = fold_for_search(query).split(), []
+    words = fold_for_search(query).split()
+    matches = []
     lecturer = roles_in_words([str(REQUESTER)], faculties, translate)
     for row in rows.values():
         principals = set(assigned_roles(row.name, row.logged, configured))

@@ -37,10 +37,12 @@ _PRINCIPAL_OF_ROLE: Final = {OPERATOR: "operator:local", READER: "auditor:local"
 
 def person_page_values(request: Request, history: RequestHistory, name: str) -> dict[str, Any]:
     grants = get_site_context(request).sessions.grants.list_valid_grants()
-    own, logged = _own_grants(grants, name), history.directory.person(name)
+    own = _own_grants(grants, name)
+    logged = history.directory.person(name)
     kinds = {role.partition(":")[0] for role in logged.roles}
     main_kind = next((kind for kind in ("operator", "faculty", "auditor", "requester") if kind in kinds), "")
-    owned, taught = history.bookings_of_owner(owner_of(name)), history.bookings_of_instructor(logged.account)
+    owned = history.bookings_of_owner(owner_of(name))
+    taught = history.bookings_of_instructor(logged.account)
     bookings = {booking.number: booking for booking in (*owned, *taught)}
     page = select_page(sorted(bookings, reverse=True), request.query_params.get("pagina", ""), _BOOKINGS_PER_PAGE)
     summaries = [summarize_request(bookings[number], translations_for(request)) for number in page.rows]
@@ -80,8 +82,10 @@ def clear_binding(request: Request, history: RequestHistory, account: str) -> Re
 
 def remove_person(request: Request, form: FormData) -> Response:
     """Block an account, and revoke grants. Without a primary, the grants still end on this machine."""
-    operator, sessions = signed_in_user(request), get_site_context(request).sessions
-    name, selected_ids = normalize_nfc(str(form["retira"])), form.getlist("revoca")
+    operator = signed_in_user(request)
+    sessions = get_site_context(request).sessions
+    name = normalize_nfc(str(form["retira"]))
+    selected_ids = form.getlist("revoca")
     account = account_of(name)
     # These come first, because operators who remove themselves can send nothing afterwards.
     selected = [grant for grant in sessions.grants.list_valid_grants() if grant.id in selected_ids]

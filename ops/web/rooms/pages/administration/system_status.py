@@ -48,7 +48,8 @@ def build_routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Seq
     """Return the route of the system page."""
 
     async def show_system_page(request: Request) -> Response:
-        cluster_status, translate = await status_cache.get_status(), translations_for(request)
+        cluster_status = await status_cache.get_status()
+        translate = translations_for(request)
         rows = list(_process_rows(cluster_status, translate))
         cluster = Observations(cluster_status.responses)
         return render_template(
@@ -72,7 +73,8 @@ def _cluster_headline(cluster: Observations, follower: LogFollower, translate: T
         return translate.translate_html("system.nobody")
     if cluster.primary is None or not cluster.can_commit:
         return translate.translate_html("system.cannot_commit")  # the diagnosis below it gives the cause
-    name, leader = cluster.servers[cluster.primary]["name"], follower.log.current_primary()
+    name = cluster.servers[cluster.primary]["name"]
+    leader = follower.log.current_primary()
     serving_text = translate.translate_html("system.serves", server=name)
     if leader is not None and leader.name == name:
         serving_text = translate.translate_html(
@@ -123,7 +125,8 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
 def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
     answers, seen_us = cluster_status.responses, cluster_status.last_response_us
     for interface in answers["web_interfaces"]:
-        last_seen_us, server = seen_us.get(process_label(interface)), interface["follows"]
+        last_seen_us = seen_us.get(process_label(interface))
+        server = interface["follows"]
         if not (interface["expected"] or last_seen_us):
             continue  # a server's machine need not run one
         role = translate("system.follow", server=server) if server else translate("system.follow_nobody")

@@ -59,7 +59,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         blocking: int | None = None,
         zone_error: str | None = None,
     ) -> Response:
-        term, translate = require_term(request, map_builder), translations_for(request)
+        term = require_term(request, map_builder)
+        translate = translations_for(request)
         calendar = map_builder.calendar(term)
         breaks = [
             (term_break, date_range_in_words(term_break.first, term_break.last, translate))
@@ -91,8 +92,10 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
 
     async def save_dates(request: Request) -> Response:
         term = require_term(request, map_builder)
-        form, translate = await read_form(request), translations_for(request)
-        zone, zone_plan = clean_text(str(form.get("zona", ""))), None
+        form = await read_form(request)
+        translate = translations_for(request)
+        zone = clean_text(str(form.get("zona", "")))
+        zone_plan = None
         is_zone_only = "zona" in form and ("solo_zona" in form or "desde" not in form)
         # An unedited zone is not saved again, because someone may have changed it since the form was shown.
         if is_zone_only or zone not in ("", form.get("zona_antes")):
@@ -104,7 +107,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         query = {"periodo": term, "volver": _booking_url(request), "zona": "1" if zone_plan else ""}
         if zone_plan and is_zone_only:
             return await save_zone(request, zone_plan, form) or RedirectResponse(url_with_query(PATH, query), 303)
-        action, is_new_term = PageAction(request, "set term dates", term=term), term not in follower.history.terms
+        action = PageAction(request, "set term dates", term=term)
+        is_new_term = term not in follower.history.terms
         plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
         try:  # The servers check this too, but explain it only in English.
             changed_calendar(map_builder.calendar(term), dates_command(plan.command))

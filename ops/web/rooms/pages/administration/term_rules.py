@@ -80,7 +80,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
 
     async def save_rules(request: Request) -> Response:
         term = require_term(request, map_builder)
-        form, translate = await read_form(request), translations_for(request)
+        form = await read_form(request)
+        translate = translations_for(request)
         values = {name: clean_text(str(form.get(name, ""))) for name in (*TermRules._fields, "status", "shown_status")}
         fields, errors = _parse_form(values, translate)
         if values["status"] in STATUSES:

@@ -101,7 +101,8 @@ def build_routes(
     async def show_terms_page(request: Request, status: int = 200, **extra_context: object) -> Response:
         linked_term = request.query_params.get("periodo") or map_builder.preselected_term
         context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
-        person, files = current_user(request), await downloadable_files(request, store)
+        person = current_user(request)
+        files = await downloadable_files(request, store)
         context["imports"] = import_rows_by_term(follower.history, files, person, translations_for(request))
         context["may_import"] = person is not None and may_request_rooms(person)
         warnings: list[str] = []
@@ -128,8 +129,10 @@ def build_routes(
 
     async def upload_room_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
-        form, translate = await read_form(request, accepts_file=True), translations_for(request)
-        term, file = clean_text(str(form.get("periodo", ""))), await chooser.read_uploaded_file(request, form)
+        form = await read_form(request, accepts_file=True)
+        translate = translations_for(request)
+        term = clean_text(str(form.get("periodo", "")))
+        file = await chooser.read_uploaded_file(request, form)
         show_again = partial(
             show_terms_page, request, 400, typed=term, sheets=sheet_names_from_form(form), columns=form.get("columnas")
         )
@@ -151,14 +154,16 @@ def build_routes(
             error = f"{file.name}: {import_error_in_words(invalid, translate)}"
             return chooser.render_correctable_error(request, file, invalid) or await show_again(error=error)
         review = chooser.store_for_review(file, room_import)
-        is_new_term, earlier_form = term not in follower.history.terms, parse_qs(str(form.get("pendientes", "")))
+        is_new_term = term not in follower.history.terms
+        earlier_form = parse_qs(str(form.get("pendientes", "")))
         upload = CatalogUpload(term, file.name, room_import, str(uuid4()), review, is_new_term, earlier_form)
         row_count = len(room_import.rooms) + len(room_import.problems)
         key = uploads.store(upload, estimate_parsed_bytes(file.data, row_count))
         return RedirectResponse(f"{PATH}/lista/{key}{'?sin_reglas=1' if 'sin_reglas' in form else ''}", 303)
 
     async def show_room_list(request: Request) -> Response:
-        upload, translate = uploads.get(request.path_params["key"]), translations_for(request)
+        upload = uploads.get(request.path_params["key"])
+        translate = translations_for(request)
         if upload is None:
             raise HTTPException(404, translate("lists.gone"))
         history, room_import = follower.history, upload.room_import
@@ -167,7 +172,8 @@ def build_routes(
             rooms = TermRoomList(upload.term, room_import.catalog)
             effects, losing, changes = preview_room_list(history, rooms, translate)
         source = "" if upload.term in history.terms else find_source_term(history)
-        rules, catalog = history.rules(source or upload.term), room_import.catalog
+        rules = history.rules(source or upload.term)
+        catalog = room_import.catalog
         if rules and catalog and effects:
             new_ids = {**effects.renamed, **effects.questions}
             rules = rules.with_room_list(history.terms[upload.term].catalog, catalog, new_ids)
@@ -189,7 +195,8 @@ def build_routes(
         )
 
     async def apply_room_list(request: Request) -> Response:
-        form, upload = await read_form(request), uploads.get(request.path_params["key"])
+        form = await read_form(request)
+        upload = uploads.get(request.path_params["key"])
         if upload is None or upload.room_import.catalog is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
@@ -233,7 +240,8 @@ def build_routes(
 
     async def close_term(request: Request) -> Response:
         form = await read_form(request)
-        name, typed_name = str(form.get("periodo", "")), clean_text(str(form.get("nombre", "")))
+        name = str(form.get("periodo", ""))
+        typed_name = clean_text(str(form.get("nombre", "")))
         url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
         if typed_name != name:
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)

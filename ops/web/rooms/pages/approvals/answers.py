@@ -65,11 +65,14 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
         return booking
 
     async def take_answers(request: Request) -> Response:
-        form, person, translate = await read_form(request), signed_in_user(request), translations_for(request)
+        form = await read_form(request)
+        person = signed_in_user(request)
+        translate = translations_for(request)
         numbers = list(dict.fromkeys(map(str, form.getlist("solicitud"))))
         if len(numbers) > ANSWERS_MAX or form.get("respuesta") not in ("si", "no"):
             raise HTTPException(400)
-        bookings, approve = list(map(require_request, numbers)), form["respuesta"] == "si"
+        bookings = list(map(require_request, numbers))
+        approve = form["respuesta"] == "si"
         if not bookings:
             return _redirect_unchanged("/hoy", translate("approvals.none_selected"))
         reason = "" if approve else clean_text(str(form.get("motivo", "")))
@@ -97,7 +100,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, results: ResultSt
 
 def pending_requests_context(request: Request, history: RequestHistory, results: ResultStore) -> dict[str, Any]:
     """Return the start page's values for the pending requests of every term, and for the user's last answers."""
-    person, params = signed_in_user(request), request.query_params
+    person = signed_in_user(request)
+    params = request.query_params
     pending = history.pending_requests(faculty_ids=user_faculty_ids(person) or None)
     page = select_page(list(map(person.reader.view, pending)), params.get("pendientes", ""), PAGE_ROWS)
     return {
@@ -126,7 +130,8 @@ def _describe_result(booking: Booking, result: AnswerResult, translate: Translat
     if result.outcome in (APPROVED_NOT_MOVED, REFUSED) and isinstance(result.reply, Res):
         text = f"{text} {translate_refusal(result.reply.reason, translate)}"
     elif booking.rejection is not None and (approve or booking.rejection.cause != DECLINED):
-        text, is_expected = translate(f"approvals.too_late.{booking.rejection.cause}"), False
+        text = translate(f"approvals.too_late.{booking.rejection.cause}")
+        is_expected = False
     elif not approve and booking.confirmed_seq:
         text = translate("approvals.too_late.approved")
     return ResultLine(booking.number, booking.name, text, not is_expected)

@@ -57,7 +57,8 @@ def build_routes(
 
     def select_term(request: Request, values: Mapping[str, str]) -> str:
         """Return the stated term, unless it lacks the date and another open term has it."""
-        day, stated = parse_date_or_none(values["fecha"]), values["periodo"]
+        day = parse_date_or_none(values["fecha"])
+        stated = values["periodo"]
         candidates = [stated] if map_builder.has_term(stated) else []
         candidates += map_builder.terms_for_date(day or today())
         if is_requester(request):
@@ -93,7 +94,8 @@ def build_routes(
 
     def note_to_repeat(request: Request) -> str:
         """Return the note of the request that the user asks for again."""
-        reader, number = signed_in_user(request).reader, request.query_params.get("repite")
+        reader = signed_in_user(request).reader
+        number = request.query_params.get("repite")
         for booking in history.bookings_of_owner(reader.account):
             if str(booking.number) == number:
                 return dict(reader.details_of(booking.at(0))).get("note", "")
@@ -101,10 +103,8 @@ def build_routes(
 
     def ask_for_dates(request: Request, values: dict[str, str], term: str) -> Response:
         """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
-        day, weekly_url = (
-            parse_date_or_none(values["fecha"]),
-            _room_count_form_url(values, term, map_builder.catalog(term)),
-        )
+        day = parse_date_or_none(values["fecha"])
+        weekly_url = _room_count_form_url(values, term, map_builder.catalog(term))
         is_operator = operator_principal(current_user(request)) is not None
         # Someone who chose no date is not interrupted if the term is already in use, or if they cannot set its dates.
         if day is None and (not is_operator or has_courses(history, term)):
@@ -122,14 +122,17 @@ def build_routes(
         )
 
     async def show_form(request: Request) -> Response:
-        params, translate = request.query_params, translations_for(request)
+        params = request.query_params
+        translate = translations_for(request)
         values = _read_form_values(params, read_draft(request))
         # This is a lecturer's only link to the timetable, so it must lead there while no term accepts requests.
         if is_requester(request) and not params and not any(takes_requests(request, term) for term in history.terms):
             return RedirectResponse("/aulas", 303)
         term, person = select_term(request, values), current_user(request)
-        calendar, is_closed = map_builder.calendar(term), term in history.terms and history.terms[term].closed_seq
-        faculties, limits = faculties_for(request), limits_for(request, term)
+        calendar = map_builder.calendar(term)
+        is_closed = term in history.terms and history.terms[term].closed_seq
+        faculties = faculties_for(request)
+        limits = limits_for(request, term)
         # The navigation links here without parameters, also in terms that are allocated by the whole week.
         is_by_week = not params and not limits.is_for_requester and map_builder.has_only_all_week_requests(term)
         if is_closed or is_by_week or not faculties:
@@ -154,7 +157,8 @@ def build_routes(
             for name, message in booking.errors.items()
             if "revisar" in params or name not in _CHOSEN_LAST or values[name] or (name == "aula" and values["aulas"])
         }
-        refusals, until = translate.table("ask.refused"), booking.free_until()
+        refusals = translate.table("ask.refused")
+        until = booking.free_until()
         return render_template(
             request,
             "rooms/book.html",
@@ -184,10 +188,12 @@ def build_routes(
             values["desde"], _, values["hasta"] = suggested.partition("-")
         if suggested or "actualizar" in form:
             return redirect_to_form(request, BOOKING_PATH, values | {"aulas": ""})  # for a new proposal
-        person, translate = signed_in_user(request), translations_for(request)
+        person = signed_in_user(request)
+        translate = translations_for(request)
         if values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
-        faculty_id, term = int(values["facultad"]), select_term(request, values)
+        faculty_id = int(values["facultad"])
+        term = select_term(request, values)
         if map_builder.calendar(term) is None or not values["id"]:
             return redirect_to_form(request, BOOKING_PATH, values)
         booking = BookingForm(values, faculty_id, map_builder.availability(term), limits_for(request, term), translate)
@@ -262,7 +268,9 @@ def _fill_default_times(values: dict[str, str], calendar: TermCalendar, limits: 
 
 def _room_count_form_url(values: Mapping[str, str], term: str, catalog: Catalog) -> str:
     """Return the URL of the form for numbers of rooms, which also serves terms without dates."""
-    day, start, end = parse_date_or_none(values["fecha"]), values["desde"], values["hasta"].replace("00:00", "24:00")
+    day = parse_date_or_none(values["fecha"])
+    start = values["desde"]
+    end = values["hasta"].replace("00:00", "24:00")
     is_lab = any(room.id == values["aula"] and room.kind == LAB for room in catalog.current_rooms)
     fields = {
         "periodo": term,

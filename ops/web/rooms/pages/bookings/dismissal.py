@@ -59,7 +59,9 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         return render_form(request, booking)
 
     async def dismiss_denial(request: Request) -> Response:
-        booking, person, translate = authorize(request), signed_in_user(request), translations_for(request)
+        booking = authorize(request)
+        person = signed_in_user(request)
+        translate = translations_for(request)
         if not may_dismiss(person, booking):  # such as a form that is sent twice
             return RedirectResponse(f"/solicitudes/{booking.number}", 303)
         typed_reason = clean_text(str((await read_form(request)).get("motivo", "")))

@@ -62,13 +62,17 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
     history = follower.history
 
     async def edit_booking(request: Request) -> Response:
-        is_posted, translate = request.method == "POST", translations_for(request)
+        is_posted = request.method == "POST"
+        translate = translations_for(request)
         form = await read_form(request) if is_posted else FormData([*request.query_params.multi_items()])
         booking = require_booking_from_url(request, follower)
         if not may_amend_request(current_user(request), booking):
             raise HTTPException(403)
-        editor, url, seq = booking_editor_for(request, follower, booking), request_url(booking.number), history.seq
-        state, current = editor.booking, _form_values(editor.booking, translate)
+        editor = booking_editor_for(request, follower, booking)
+        url = request_url(booking.number)
+        seq = history.seq
+        state = editor.booking
+        current = _form_values(editor.booking, translate)
         shown_seq = max(parse_displayed_seq(form, follower), booking.number)
         shown = _form_values(booking_of(history, booking.number, shown_seq), translate)
         edited = _edited_values(form, shown, current)
@@ -155,7 +159,8 @@ def _is_single_date(booking: BookingState) -> bool:
 
 
 def _form_values(booking: BookingState, translate: Translations) -> dict[str, str]:
-    requirements, details = booking.requirements, dict(booking.requirements.details)
+    requirements = booking.requirements
+    details = dict(booking.requirements.details)
     times = hours_in_words(requirements.hours, translate)
     if _is_single_date(booking):
         times = requested_times_in_words(requirements.times, booking.calendar, translate)

@@ -49,10 +49,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
     drafts: Uploads[Mapping[str, str]] = Uploads()
 
     async def assign_instructors(request: Request) -> Response:
-        booking, person = require_booking_from_url(request, follower), signed_in_user(request)
+        booking = require_booking_from_url(request, follower)
+        person = signed_in_user(request)
         if not may_amend_request(person, booking):
             raise HTTPException(403)
-        translate, url = translations_for(request), request_url(booking.number)
+        translate = translations_for(request)
+        url = request_url(booking.number)
         form: Mapping[str, object]
         if request.method == "POST":
             form = await read_form(request)

@@ -99,7 +99,8 @@ def build_routes(
 
     def build_step_route(name: str, step: Step) -> PageRoute:
         async def handle_step(request: Request) -> Response:
-            selected, params = require_changeable_meeting(request), request.query_params
+            selected = require_changeable_meeting(request)
+            params = request.query_params
             if name != "mover" and not selected.booking.hours:
                 return RedirectResponse(selected.url, 303)
             try:
@@ -122,13 +123,15 @@ def build_routes(
 
         `result_url` shows the meeting afterwards, and is set if the step has a form.
         """
-        translate, back_url = translations_for(request), selected.url
+        translate = translations_for(request)
+        back_url = selected.url
         if result_url:
             typed = [item for item in request.query_params.multi_items() if item[0] not in _TRANSIENT_FIELDS]
             back_url = f"{request.url.path}?{QueryParams(typed)}"
         subject = subject or " / ".join(selected.editor.section_names)
         origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
-        actor, meeting = signed_in_user(request).actor, _meeting_choice(request, selected)
+        actor = signed_in_user(request).actor
+        meeting = _meeting_choice(request, selected)
 
         def plan() -> CorrectPlacements:
             attempt = Attempt(reason=translate(f"preview.reasons.{kind}"))
@@ -172,7 +175,9 @@ def build_routes(
         return render_template(request, "rooms/move_meeting.html", choices=choices, count=count, **context)
 
     async def reschedule_meeting(request: Request, selected: SelectedMeeting, meetings: SelectedMeetings) -> Response:
-        editor, params, translate = selected.editor, request.query_params, translations_for(request)
+        editor = selected.editor
+        params = request.query_params
+        translate = translations_for(request)
         values = _time_form_values(meetings, params)
 
         def render_form(errors: dict[str, str], choices: FreeRoomChoices | None = None) -> Response:
@@ -203,7 +208,8 @@ def build_routes(
             return render_form({error.name: error.message})
         except InvalidCorrection as error:
             return render_form({_ERROR_FIELDS.get(error.code, "desde"): _error_sentence(error, translate)})
-        added_times, destination = editor.added_times(command), ""
+        added_times = editor.added_times(command)
+        destination = ""
         # The servers choose the rooms of a booking that may need several at once, or that no single room can take.
         room_count = len(times_by_overlap_count(placement.times for placement in editor.booking.placements))
         if room_count <= 1 and not selected.booking.headcount:

@@ -119,7 +119,9 @@ def build_routes(
 
     async def show_form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
-        params, person, history = request.query_params, current_user(request), follower.history
+        params = request.query_params
+        person = current_user(request)
+        history = follower.history
         if not params.get("id"):
             return _redirect(PATH, dict(params) | {"id": str(uuid4())})
         values = _read_form_values(params)
@@ -131,11 +133,13 @@ def build_routes(
             if name not in history.terms or history.terms[name].closed_seq is None
         ]
         faculties = bookable_faculties(person, config, history)
-        translate, time_input = translations_for(request), parse_time_input(values, translations_for(request))
+        translate = translations_for(request)
+        time_input = parse_time_input(values, translations_for(request))
         times = (
             time_input.times if time_input.problem else _booked_times(values, time_input, map_builder.calendar(term))
         )
-        refusals, room_map = translate.table("ask.refused"), map_builder.get_room_map(term, hours=times)
+        refusals = translate.table("ask.refused")
+        room_map = map_builder.get_room_map(term, hours=times)
         errors = _validate_form(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return render_template(
             request,
@@ -171,7 +175,8 @@ def build_routes(
         if (booking := booking_from_form(request, values)) is None:
             return _redirect(PATH, values | {"revisar": "1"})
         plan = plan_booking(lambda: follower.history, config, signed_in_user(request).actor, booking)
-        faculty_id, program_request = booking.faculty, keep_origin(values, plan.command)
+        faculty_id = booking.faculty
+        program_request = keep_origin(values, plan.command)
         action = PageAction(request, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         response = await action.book(command_sender, faculty_id, program_request)
         if response is None or response.status == UNKNOWN:
@@ -242,7 +247,8 @@ def _filter_suitable_rooms(
     seats = int(values["puestos"] or 0) if _is_valid_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
     requirements = Requirements(seats=0 if values["repartir"] else seats, needs=tuple(split_labels(values["necesita"])))
     faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
-    catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
+    catalog = map_builder.catalog(room_map.term)
+    cells = {cell.room.id: cell for cell in room_map.cells}
     rooms = suitable_rooms(catalog, catalog.rooms_open_to(faculty_id), requirements)
     counted = {room.id: cells[room.id] for room in rooms if room.id in cells}
     # A joined room counts only where its parts do not suit by themselves, so that no space is counted twice.

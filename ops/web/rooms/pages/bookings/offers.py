@@ -56,7 +56,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     history = follower.history
 
     async def preview_or_accept_offer(request: Request) -> Response:
-        is_posted, person = request.method == "POST", signed_in_user(request)
+        is_posted = request.method == "POST"
+        person = signed_in_user(request)
         form = await read_form(request) if is_posted else request.query_params
         values = {name: str(form.get(name, ""))[:200] for name in ("id", "oferta", "aula")}
         denied = require_booking_from_url(request, follower)
@@ -64,7 +65,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
             raise HTTPException(403)
         if values["oferta"] == SMALLER_ROOM and person.operator is None:
             raise HTTPException(403)
-        url, transaction_id = request_url(denied.number), values["id"]
+        url = request_url(denied.number)
+        transaction_id = values["id"]
         workers = get_site_context(request).page_workers  # finding an offer again repeats the search for other times
         if not (is_posted and transaction_id):
             return await workers.render_in_worker(partial(_render_preview, request, history, denied, values["oferta"]))
@@ -85,10 +87,12 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         return RedirectResponse(f"{request_url(number)}?reservada=1", 303)
 
     async def undo_offer(request: Request) -> Response:
-        booking, person = require_booking_from_url(request, follower), signed_in_user(request)
+        booking = require_booking_from_url(request, follower)
+        person = signed_in_user(request)
         if person.actor_for_faculty(booking.faculty_id) is None:
             raise HTTPException(403)
-        url, translate = request_url(booking.number), translations_for(request)
+        url = request_url(booking.number)
+        translate = translations_for(request)
         if not may_undo_placement(history, booking):
             return RedirectResponse(url, 303)
         if request.method != "POST":
@@ -115,7 +119,8 @@ def _redirect_offer_gone(denied: Booking) -> Response:
 
 
 def _render_preview(request: Request, history: RequestHistory, denied: Booking, key: str) -> Response:
-    first_day, smaller_rooms = first_day_for_remedies(history, denied), []
+    first_day = first_day_for_remedies(history, denied)
+    smaller_rooms = []
     if key == SMALLER_ROOM and denied.state == store.DENIED:
         smaller_rooms = smaller_rooms_for(history, denied.number, first_day)
     remedy = Remedy(RemedyKind.ASK_AGAIN, ()) if smaller_rooms else find_remedy(history, denied, key)

@@ -47,14 +47,16 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     selections: Uploads[Collection[str]] = Uploads()
 
     async def show_release_form(request: Request) -> Response:
-        booking, fields = require_booking_from_url(request, follower), request.query_params
+        booking = require_booking_from_url(request, follower)
+        fields = request.query_params
         if booking.reported_state != CONFIRMED:
             return RedirectResponse(f"{PATH}/{booking.number}", 303)
         room_ids = room_ids_of(booking, today())
         selected_rooms = (
             selections.get(fields["elegidas"]) or () if "elegidas" in fields else fields.getlist("aula") or room_ids
         )
-        state, translate = booking.to_state(), translations_for(request)
+        state = booking.to_state()
+        translate = translations_for(request)
         # The form can still be changed to release past meetings too, so their lecturers count as readers.
         whole_release = effect_between(state, state._replace(released=ALWAYS))
         return render_template(
@@ -75,11 +77,10 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
 
     async def release_rooms(request: Request) -> Response:
         form = await read_form(request)
-        booking, person = require_booking_from_url(request, follower), signed_in_user(request)
-        reason, selected_rooms = (
-            clean_text(str(form.get("motivo", ""))),
-            {str(room) for room in form.getlist("aula")},
-        )
+        booking = require_booking_from_url(request, follower)
+        person = signed_in_user(request)
+        reason = clean_text(str(form.get("motivo", "")))
+        selected_rooms = {str(room) for room in form.getlist("aula")}
         if principal_for_release(person, booking) is None:
             raise HTTPException(403)
         fields = {"motivo": reason[:500]} | ({"elegidas": selections.store(selected_rooms)} if selected_rooms else {})

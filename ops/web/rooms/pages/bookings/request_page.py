@@ -83,20 +83,17 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     history = follower.history
 
     async def show_request_page(request: Request) -> Response:
-        booking, person, translate = (
-            require_booking_from_url(request, follower),
-            signed_in_user(request),
-            translations_for(request),
-        )
+        booking = require_booking_from_url(request, follower)
+        person = signed_in_user(request)
+        translate = translations_for(request)
         number, requirements = booking.number, booking.requirements
         context = booking_page_context(request, follower, booking)
         context["problems"] += clashes_in_words(clashes_of_booking(history, booking, today()), translate)
         named_meeting = context["selected"] if request.url.path == MEETING_PATH else None
-        schedule, upcoming_schedule = schedule_of(history, number), schedule_of(history, number, today=today())
-        entries, is_changeable = (
-            booking_history_entries(history, booking, person.reader, translate),
-            may_amend_request(person, booking),
-        )
+        schedule = schedule_of(history, number)
+        upcoming_schedule = schedule_of(history, number, today=today())
+        entries = booking_history_entries(history, booking, person.reader, translate)
+        is_changeable = may_amend_request(person, booking)
         last = entries[0].seq
         may_answer = booking.is_pending_request and principal_for_faculty(person, booking.faculty_id) is not None
         may_undo = (is_changeable or booking.is_restorable) and principal_for_undo(person, history, last)
@@ -124,11 +121,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     async def explanation_context(request: Request, booking: Booking, schedule: Schedule) -> dict[str, Any]:
         """Return the template values that explain a request's result, and what would get it a room."""
-        person, translate, reason = (
-            current_user(request),
-            translations_for(request),
-            build_explanation(history, booking.number),
-        )
+        person = current_user(request)
+        translate = translations_for(request)
+        reason = build_explanation(history, booking.number)
         # The search for other times can take seconds, and would block the event loop.
         workers = get_site_context(request).page_workers
         find_shortfall = partial(
@@ -167,7 +162,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
 
 def _why_not_context(request: Request, history: RequestHistory, number: int) -> dict[str, Any]:
-    name, translate = request.query_params.get("otra", "").strip(), translations_for(request)
+    name = request.query_params.get("otra", "").strip()
+    translate = translations_for(request)
     room = history.find_room_id(name) if name else None
     return {
         "why_not": explain_why_not(history, number, room, translate, signed_in_user(request).reader) if room else (),

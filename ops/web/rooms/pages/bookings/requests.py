@@ -51,7 +51,9 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
     history = follower.history
 
     async def show_request_list(request: Request) -> Response:
-        params, translate, person = request.query_params, translations_for(request), current_user(request)
+        params = request.query_params
+        translate = translations_for(request)
+        person = current_user(request)
         filters = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
         before = params.get("antes", "")
         faculties = ordered_faculties(history.faculties, history)

@@ -53,7 +53,8 @@ def earlier_requests(history: RequestHistory, account: str) -> list[Booking]:
 
 def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
     async def show_week(request: Request) -> Response:
-        params, translate = request.query_params, translations_for(request)
+        params = request.query_params
+        translate = translations_for(request)
         day = parse_date_or_none(params.get("fecha") or str(today()))
         if day is None or not 1900 <= day.year <= 2999:
             raise HTTPException(400, translate("calendar.wrong_years"))
@@ -98,7 +99,9 @@ def build_routes(history: RequestHistory) -> Sequence[PageRoute]:
         return render_template(request, "rooms/my_feed.html", feed=feed, address=None)
 
     async def subscribe(request: Request) -> Response:
-        form, person, account = await read_form(request), signed_in_user(request), _require_account(request)
+        form = await read_form(request)
+        person = signed_in_user(request)
+        account = _require_account(request)
         feed = history.directory.personal_feed(account)
         # A new feed ends the old one, so reloading the page must not create it.
         if feed is not None and form.get("reemplaza") != feed.id:

@@ -67,7 +67,8 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         raise HTTPException(404, translations_for(request)("request.none_such", number=str(number)))
 
     async def show_booking(request: Request) -> Response:
-        booking, person = require_own_booking(request), signed_in_user(request)
+        booking = require_own_booking(request)
+        person = signed_in_user(request)
         context = booking_page_context(request, follower, booking)
         translate = translations_for(request)
         is_owner = booking.owner == person.owner
@@ -96,10 +97,12 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         )
 
     async def withdraw_request(request: Request) -> Response:
-        form, booking = await read_form(request), require_own_booking(request)
+        form = await read_form(request)
+        booking = require_own_booking(request)
         action = PageAction(request, "withdrew a request", transaction=booking.transaction_id)
         answer = plan_hold_answer(action.person.actor, *booking.key, accept=False).command
-        reply, url = await action.hold_or_answer(sender, answer), request_url(booking.number)
+        reply = await action.hold_or_answer(sender, answer)
+        url = request_url(booking.number)
         assert reply is None or isinstance(reply, Res), "an answer ends a proposal"
         if reply is None or reply.status not in (ACCEPTED, CANCELED):
             return redirect_with_refusal(url, reply, translations_for(request))
@@ -108,14 +111,17 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
         return RedirectResponse(_filled_form_url(booking) if "editar" in form else url, 303)
 
     async def cancel_meetings(request: Request) -> Response:
-        form, booking = await read_form(request), require_own_booking(request)
-        translate, url = translations_for(request), request_url(booking.number)
+        form = await read_form(request)
+        booking = require_own_booking(request)
+        translate = translations_for(request)
+        url = request_url(booking.number)
         reason = clean_text(str(form.get("motivo", ""))) or translate("my_requests.cancel_reason")
         attempt = Attempt(
             reason=reason, id=str(form.get("id") or uuid4()), read_seq=parse_displayed_seq(form, follower)
         )
         meetings = {_meeting_key(meeting): meeting for meeting in _future_meetings(booking)}
-        key, actor = str(form.get("sesion", "")), signed_in_user(request).actor
+        key = str(form.get("sesion", ""))
+        actor = signed_in_user(request).actor
         if key == ALL_MEETINGS and meetings:
             command = plan_release(lambda: history, actor, booking.key, BookingRelease(), attempt).command
         elif key in meetings:

@@ -92,7 +92,9 @@ def _swap_choices(
     """Return the programs in each room of the same kind that has other sections, and the capacity warnings."""
     if not departing_occupants:
         return {}, {}
-    current_room, offered, capacity_warnings = rooms[min(builder.parts_of(departing_occupants[0].room))], {}, {}
+    current_room = rooms[min(builder.parts_of(departing_occupants[0].room))]
+    offered = {}
+    capacity_warnings = {}
     for room, room_occupants in _occupants_by_room(builder, rooms).items():
         if rooms[room].kind == current_room.kind and _occupant_names(room_occupants) != _occupant_names(
             departing_occupants

@@ -99,10 +99,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
     def require_pending_correction(request: Request) -> PendingCorrection:
-        pending_correction, person = (
-            previews.pending_corrections.get(request.path_params["key"]),
-            signed_in_user(request),
-        )
+        pending_correction = previews.pending_corrections.get(request.path_params["key"])
+        person = signed_in_user(request)
         if pending_correction is None:
             raise HTTPException(404, translations_for(request)("preview.expired"))
         if not person.may_act_as(principal(pending_correction.command.actor)):
@@ -110,18 +108,17 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         return pending_correction
 
     async def show_preview(request: Request) -> Response:
-        pending_correction, translate = require_pending_correction(request), translations_for(request)
+        pending_correction = require_pending_correction(request)
+        translate = translations_for(request)
         may_undo = (
             principal_for_undo(signed_in_user(request), follower.history, pending_correction.result_seq or 0)
             is not None
         )
         if pending_correction.origin.panel_url:
             return _render_meeting_preview(request, pending_correction, previews, may_undo=may_undo)
-        command, calendar, rows = (
-            pending_correction.command,
-            pending_correction.calendar,
-            list(_affected_section_rows(pending_correction, translate)),
-        )
+        command = pending_correction.command
+        calendar = pending_correction.calendar
+        rows = list(_affected_section_rows(pending_correction, translate))
         title = translate(f"preview.titles.{pending_correction.origin.kind}", subject=pending_correction.origin.subject)
         return render_template(
             request,
@@ -145,7 +142,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         )
 
     async def confirm_correction(request: Request) -> Response:
-        pending_correction, form, url = require_pending_correction(request), await read_form(request), request.url.path
+        pending_correction = require_pending_correction(request)
+        form = await read_form(request)
+        url = request.url.path
         reason = clean_text(str(form.get("motivo", "")))
         if pending_correction.result_seq is not None:
             return RedirectResponse(url, 303)
@@ -187,7 +186,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         request: Request, origin: CorrectionOrigin, command: CorrectPlacements, replan: Planner | None = None
     ) -> Response:
         command = command._replace(read_seq=follower.history.seq)
-        result, translate = await previews.preview(origin, command, replan), translations_for(request)
+        result = await previews.preview(origin, command, replan)
+        translate = translations_for(request)
         if not isinstance(result, Res):
             return result
         return _render_refusal_page(
@@ -195,7 +195,9 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         )
 
     async def preview_undo(request: Request) -> Response:
-        seq, translate, person = request.path_params["seq"], translations_for(request), signed_in_user(request)
+        seq = request.path_params["seq"]
+        translate = translations_for(request)
+        person = signed_in_user(request)
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
@@ -232,7 +234,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         return await redirect_to_preview(request, origin, command)
 
     async def preview_room_search(request: Request) -> Response:
-        booking, translate = require_booking_from_url(request, follower), translations_for(request)
+        booking = require_booking_from_url(request, follower)
+        translate = translations_for(request)
         number = booking.number
         if (actor := principal_for_release(signed_in_user(request), booking)) is None:
             raise HTTPException(403)
@@ -257,7 +260,9 @@ def _render_meeting_preview(
     request: Request, pending_correction: PendingCorrection, previews: CorrectionPreviews, *, may_undo: bool
 ) -> Response:
     """Show a correction that started from a booking's page. For one or two bookings, sentences replace tables."""
-    origin, effects, translate = pending_correction.origin, pending_correction.sections, translations_for(request)
+    origin = pending_correction.origin
+    effects = pending_correction.sections
+    translate = translations_for(request)
     removed = {meeting for effect in effects for _, when in effect.removed for meeting in when.occurrences()}
     day = parse_date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
     seq = pending_correction.result_seq
@@ -322,10 +327,8 @@ def _apply_form_choices(pending_correction: PendingCorrection, form: FormData) -
 
 
 def _has_effect(pending_correction: PendingCorrection) -> bool:
-    command, is_amended = (
-        pending_correction.command,
-        any(not section.is_empty for section in pending_correction.sections),
-    )
+    command = pending_correction.command
+    is_amended = any(not section.is_empty for section in pending_correction.sections)
     has_rooms = command.changes or command.closes or command.reopens or command.closures
     return bool(has_rooms or is_amended or any(pending_correction.alternatives.values()))
 
@@ -338,7 +341,8 @@ def _summary_sentences(
         yield translate.translate_html("preview.unchanged")
         return
     kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
-    tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.unplaced_dates) for row in rows)
+    tense = "done" if is_done else "planned"
+    unplaced_count = sum(bool(row.unplaced_dates) for row in rows)
     moving = sum(bool(row.new_rooms) and not row.unplaced_dates for row in rows)
     unseated = sum(section.unseated for section in pending_correction.sections)
     if is_done:

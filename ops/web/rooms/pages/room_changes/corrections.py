@@ -76,22 +76,16 @@ def build_routes(
     history = follower.history
 
     async def show_correction_form(request: Request) -> Response:
-        requested_map, translate, fields = (
-            room_map_for_request(request, map_builder),
-            translations_for(request),
-            request.query_params,
-        )
-        action_name, selected_rooms = (
-            fields.get("accion", ""),
-            selections.get(fields.get("elegidas", "")) or fields.getlist("aula"),
-        )
+        requested_map = room_map_for_request(request, map_builder)
+        translate = translations_for(request)
+        fields = request.query_params
+        action_name = fields.get("accion", "")
+        selected_rooms = selections.get(fields.get("elegidas", "")) or fields.getlist("aula")
         if action_name not in ACTS or (action_name in (MOVE, SWAP) and not selected_rooms):
             raise HTTPException(404)
-        room_map, base, problem = (
-            map_builder.get_room_map(requested_map.term),
-            CorrectPlacements("", requested_map.term, "", ""),
-            "",
-        )
+        room_map = map_builder.get_room_map(requested_map.term)
+        base = CorrectPlacements("", requested_map.term, "", "")
+        problem = ""
         meeting_at = requested_map.hours if action_name == MOVE else ()
         try:
             builder = CorrectionBuilder(history, base, CorrectionScope.of(*_parse_limits(fields, translate)))
@@ -107,7 +101,8 @@ def build_routes(
                     builder.move(fields["destino"], None)
             except InvalidCorrection as error:
                 problem = error.text(translate)
-        buildings, checked = group_rooms_by_building(room_map, translate), frozenset(selected_rooms)
+        buildings = group_rooms_by_building(room_map, translate)
+        checked = frozenset(selected_rooms)
         room_titles = [
             room_view.title
             for building in buildings
@@ -158,7 +153,8 @@ def build_routes(
 
     async def submit_correction(request: Request) -> Response:
         """Preview the correction if the form has `vista` or `intercambio`, and otherwise apply it at once."""
-        form, translate = await read_form(request), translations_for(request)
+        form = await read_form(request)
+        translate = translations_for(request)
         if signed_in_user(request).operator is None and form.get("accion") not in (MOVE, SWAP):
             raise HTTPException(403)
         room_map = (
@@ -166,7 +162,8 @@ def build_routes(
             if map_builder.has_term(str(form.get("periodo", "")))
             else None
         )
-        reason, action_name = clean_text(str(form.get("motivo", ""))), str(form.get("accion", ""))
+        reason = clean_text(str(form.get("motivo", "")))
+        action_name = str(form.get("accion", ""))
         if room_map is None or action_name not in ACTS:
             raise HTTPException(400)
         rooms = (
@@ -174,7 +171,8 @@ def build_routes(
             if action_name in (MOVE, SWAP)
             else [str(value) for value in form.getlist("elegida")]
         )
-        url, seq = form_url(room_map, form, rooms, reason), parse_displayed_seq(form, follower)
+        url = form_url(room_map, form, rooms, reason)
+        seq = parse_displayed_seq(form, follower)
         if form.get("actualizar"):
             return RedirectResponse(url, 303)
         if is_swap := action_name == MOVE and bool(form.get("intercambio")):
@@ -267,7 +265,9 @@ def _parse_optional_date(text: str) -> date | None:
 
 def _parse_correction(form: FormData, term: str, rooms: Sequence[str], translate: Translations) -> TermCorrection:
     """Return the correction that the form describes. Raises InvalidInput."""
-    action_name, other, is_preview = form["accion"], str(form.get("elegida", "")), bool(form.get("vista"))
+    action_name = form["accion"]
+    other = str(form.get("elegida", ""))
+    is_preview = bool(form.get("vista"))
     days, during = _parse_limits(form, translate)
     # The preview lists the sections that find no room, and the user decides.
     correction = TermCorrection(

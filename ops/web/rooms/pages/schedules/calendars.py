@@ -70,7 +70,8 @@ class _Selection(NamedTuple):
 
 def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[PageRoute]:
     """Return the routes of the calendar page, the download and the feeds."""
-    history, feed_cache = follower.history, FeedCache(follower.history)
+    history = follower.history
+    feed_cache = FeedCache(follower.history)
 
     def read_selection(request: Request) -> _Selection:
         room_map = room_map_for_request(request, map_builder)
@@ -134,7 +135,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
         return attachment_response(f"{selection.title}.ics", content, MEDIA_TYPE)
 
     async def create_or_revoke_feeds(request: Request) -> Response:
-        person, form = signed_in_user(request), await read_form(request)
+        person = signed_in_user(request)
+        form = await read_form(request)
         selection = read_selection(request)
         sessions: UserSessions = request.state.sessions
         if "revoca" in form:

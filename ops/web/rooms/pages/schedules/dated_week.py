@@ -57,16 +57,20 @@ def render_week_page(
 
     `corrections_for` returns the corrections that the viewer may apply to a room in a term.
     """
-    translate, params = translations_for(request), request.query_params
+    translate = translations_for(request)
+    params = request.query_params
     kinds = (ROOM, PROGRAM, SECTION) if audience.is_public else (ROOM, PROGRAM, SECTION, INSTRUCTOR)
     kind = next((kind for kind in kinds if params.get(kind)), None)
     if kind is None:
         return render_search_page(request, history, map_builder, audience)
     context = schedule_context(request, history, map_builder, audience)
-    name, schedule, week = params[kind], context.schedule, _week_dates(context)
+    name = params[kind]
+    schedule = context.schedule
+    week = _week_dates(context)
     room = next((room for room in schedule.catalog.current_rooms if kind == ROOM and room.id == name), None)
     if room is not None:
-        days, nearest_meeting = {day: schedule.room_day(room, day) for day in week}, None
+        days = {day: schedule.room_day(room, day) for day in week}
+        nearest_meeting = None
     else:
         days, nearest_meeting = _days_for_search_subject(history, context, kind, name, week)
 

@@ -85,7 +85,8 @@ def render_day_page(
     weekday: int | None = None,
 ) -> Response:
     """Render the day grid for the date and filters in the query string."""
-    translate, params = translations_for(request), request.query_params
+    translate = translations_for(request)
+    params = request.query_params
     context = schedule_context(request, history, map_builder, audience, weekday)
     search = day_filter(params, translate, context.builder.now)
     builder = replace(

@@ -28,7 +28,8 @@ def render_calendar_file(
     from ops.services.calendars.calendar_files import render_feed_calendar  # slow to import
 
     context = schedule_context(request, history, map_builder, audience)
-    term, kind = context.schedule.term, next((kind for kind in _FILTERS if request.query_params.get(kind)), None)
+    term = context.schedule.term
+    kind = next((kind for kind in _FILTERS if request.query_params.get(kind)), None)
     if kind is None or context.schedule.calendar is None or term not in history.terms:
         raise HTTPException(404)
     name = request.query_params[kind]

@@ -116,7 +116,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         return render_day_page(request, follower.history, map_builder, signed_in_audience(request, config))
 
     def show_room_map(request: Request) -> Response:
-        room_map, translate = room_map_for_request(request, map_builder), translations_for(request)
+        room_map = room_map_for_request(request, map_builder)
+        translate = translations_for(request)
         search = _parse_room_filter(request)
         selected_room = request.query_params.get("aula") or (
             search.words if _find_room_cell(room_map, search.words) else None
@@ -156,11 +157,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
 
     @render_page_in_worker
     def show_room_table(request: Request) -> Response:
-        room_map, translate, search = (
-            room_map_for_request(request, map_builder),
-            translations_for(request),
-            _parse_room_filter(request),
-        )
+        room_map = room_map_for_request(request, map_builder)
+        translate = translations_for(request)
+        search = _parse_room_filter(request)
         matching_rooms = _matching_rooms(room_map, group_rooms_by_building(room_map, translate, search))
         headings, rows = _build_room_table(follower, room_map, map_builder.bookings(room_map), translate, search)
         links = {
@@ -185,7 +184,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
 
     @run_download_in_worker
     def download_room_table(request: Request) -> Response:
-        room_map, translate = room_map_for_request(request, map_builder), translations_for(request)
+        room_map = room_map_for_request(request, map_builder)
+        translate = translations_for(request)
         headings, rows = _build_room_table(
             follower, room_map, map_builder.bookings(room_map), translate, _parse_room_filter(request), is_export=True
         )
@@ -304,7 +304,8 @@ def _find_room_cell(room_map: RoomMap, name: str) -> RoomCell | None:
 def _build_room_detail(
     request: Request, follower: LogFollower, map_builder: RoomMapBuilder, room_map: RoomMap, name: str
 ) -> RoomDetail:
-    cell, translate = _find_room_cell(room_map, name), translations_for(request)
+    cell = _find_room_cell(room_map, name)
+    translate = translations_for(request)
     if cell is None:
         raise HTTPException(404, translate("rooms.no_room", room=name))
     occupant = follower.history.find_booking(cell.request)

@@ -37,7 +37,8 @@ def render_search_page(
 
     The whole name of a room, building or instructor leads straight to its schedule. So does any name in `de`.
     """
-    context, params = schedule_context(request, history, map_builder, audience), request.query_params
+    context = schedule_context(request, history, map_builder, audience)
+    params = request.query_params
     text = " ".join((params.get("q") or params.get("de", ""))[:TEXT_CHARS_MAX].split())
     wanted = search_key(text)
 

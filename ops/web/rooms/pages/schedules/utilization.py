@@ -45,12 +45,11 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     @render_page_in_worker
     def show_utilization_page(request: Request) -> Response:
-        room_map, translate, opening_hours = (
-            room_map_for_request(request, map_builder),
-            translations_for(request),
-            _parse_opening_hours(request),
-        )
-        utilization, group_by = utilization_calculator(room_map, opening_hours), request.query_params.get("por", "")
+        room_map = room_map_for_request(request, map_builder)
+        translate = translations_for(request)
+        opening_hours = _parse_opening_hours(request)
+        utilization = utilization_calculator(room_map, opening_hours)
+        group_by = request.query_params.get("por", "")
         group_by = group_by if group_by in BY else next(iter(BY))
         return render_template(
             request,
@@ -72,17 +71,13 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     @run_download_in_worker
     def download_utilization(request: Request) -> Response:
-        room_map, translate, opening_hours = (
-            room_map_for_request(request, map_builder),
-            translations_for(request),
-            _parse_opening_hours(request),
-        )
+        room_map = room_map_for_request(request, map_builder)
+        translate = translations_for(request)
+        opening_hours = _parse_opening_hours(request)
         if opening_hours.problem:
             raise HTTPException(400, opening_hours.problem)
-        utilization, group_by = (
-            utilization_calculator(room_map, opening_hours),
-            BY.get(request.query_params.get("por", "")),
-        )
+        utilization = utilization_calculator(room_map, opening_hours)
+        group_by = BY.get(request.query_params.get("por", ""))
         if group_by is None:
             name = f"{translate('shares.faculties')} {room_map.term}"
             return table_download_response(

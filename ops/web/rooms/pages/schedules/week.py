@@ -108,7 +108,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         )
 
     async def show_week_page(request: Request) -> Response:
-        params, audience = request.query_params, signed_in_audience(request, config)
+        params = request.query_params
+        audience = signed_in_audience(request, config)
         kind = next((name for name in ABOUT if params.get(name)), None)
         is_typical = "hojas" in params or params.get("vista") == "tipica"
         term = requested_term(request, history, map_builder, requested_day(request))
@@ -122,8 +123,10 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         return render_week_page(request, history, map_builder, audience, partial(allowed_room_corrections, request))
 
     def render_typical_week(request: Request, room_map: RoomMap, kind: str) -> Response:
-        translate, params = translations_for(request), request.query_params
-        name, now = params[kind], time_zone.now()
+        translate = translations_for(request)
+        params = request.query_params
+        name = params[kind]
+        now = time_zone.now()
         rooms = map_builder.parts_of(room_map.term, name) or (name,)  # a joined room gets a sheet for each part
         cells = [
             cell for cell in room_map.cells if (cell.room.id in rooms if kind == ROOM else cell.room.building == name)
@@ -134,7 +137,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         ]
         if not (meetings if kind == PROGRAM else cells):
             raise HTTPException(404, translate("week.none_such", name=name))
-        extent, today = grid_extent_for(map_builder.grid_extent(room_map.term)), now.weekday()
+        extent = grid_extent_for(map_builder.grid_extent(room_map.term))
+        today = now.weekday()
         bookings = (
             map_builder.bookings(room_map, {meeting.room.id for meeting in meetings}) if room_map.calendar else {}
         )

@@ -45,7 +45,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower, store: FileStore)
 
     @run_download_in_worker
     def download_file_with_rooms(request: Request) -> Response:
-        translate, loaded = translations_for(request), store.load(request.path_params["key"])
+        translate = translations_for(request)
+        loaded = store.load(request.path_params["key"])
         if loaded is None:
             raise HTTPException(404, translate("copy.gone"))
         stored, file = loaded

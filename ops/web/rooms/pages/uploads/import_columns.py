@@ -72,7 +72,8 @@ class ColumnChooser:
     """
 
     def __init__(self, kind: FileKind, faculties: Callable[[Request], Mapping[int, str]] = lambda _: {}) -> None:
-        self._file_kind, self._faculties = kind, faculties
+        self._file_kind = kind
+        self._faculties = faculties
         self._uploaded_files: Uploads[UploadedFile] = Uploads(FILES_MAX)
 
     def build_route(self) -> PageRoute:
@@ -88,7 +89,8 @@ class ColumnChooser:
     async def read_uploaded_file(self, request: Request, form: FormData) -> UploadedFile | None:
         """Return the file that a form uploads or refers to, with the form's choices, or None if it has no file."""
         options = {name: str(value) for name, value in form.items() if name not in _FILE_FIELDS}
-        upload, columns = form.get("archivo"), str(form.get("columnas", "")) or None
+        upload = form.get("archivo")
+        columns = str(form.get("columnas", "")) or None
         if isinstance(upload, UploadFile) and upload.filename:
             data = await upload.read()
             await upload.close()

@@ -96,8 +96,11 @@ class ImportView:
         person: SignedInUser | None,
         translate: Translations,
     ) -> None:
-        self._import_job, self._follower, self._rooms = job, follower, rooms
-        self._person, self._translate = person, translate
+        self._import_job = job
+        self._follower = follower
+        self._rooms = rooms
+        self._person = person
+        self._translate = translate
         self._faculties = config.faculty_names()
         self._report = report = ImportReport(job.parsed_file, job.preview, translate, job.submission)
         self._row_indexes = {id(result): index for index, result in enumerate(report.rows)}
@@ -109,7 +112,9 @@ class ImportView:
 
     def values(self) -> dict[str, Any]:
         job, report, translate = self._import_job, self._report, self._translate
-        parsed_file, preview, groups = job.parsed_file, job.preview, self._row_groups()
+        parsed_file = job.parsed_file
+        preview = job.preview
+        groups = self._row_groups()
         pending = len(parsed_file.requests if preview is None else preview.rows_to_send)
         withdrawn = 0 if preview is None else preview.release_count
         unusable = [
@@ -209,7 +214,8 @@ class ImportView:
 
     def _table_row(self, result: RowResult, numbers: Mapping[tuple[int, str], int]) -> TableRow:
         job, translate, request = self._import_job, self._translate, result.request
-        rooms, former_rooms = abbreviate_room_ids(result.rooms) or "", abbreviate_room_ids(result.former_rooms) or ""
+        rooms = abbreviate_room_ids(result.rooms) or ""
+        former_rooms = abbreviate_room_ids(result.former_rooms) or ""
         if request is None:
             return TableRow(result, "", self._unreadable_row_texts[id(result)], rooms, former_rooms)
         row = TableRow(

@@ -47,7 +47,9 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
     running: dict[str, _RunningUndo] = {}
 
     async def preview_or_undo_import(request: Request) -> Response:
-        person, translate, history = signed_in_user(request), translations_for(request), follower.history
+        person = signed_in_user(request)
+        translate = translations_for(request)
+        history = follower.history
         import_id = request.path_params["import_id"]
         whole_term = "1" if request.query_params.get(WHOLE_TERM_FIELD) else ""
         workers = get_site_context(request).download_workers
@@ -78,7 +80,8 @@ def build_routes(config: ClusterConfig, follower: LogFollower) -> Sequence[PageR
                     await asyncio.wait_for(asyncio.shield(task), SETTLE_PATIENCE_S)
             return RedirectResponse(result_url, 303)
         # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
-        changes, stage = plan.all_changes(), "preview" if plan.has_changes else "nothing"
+        changes = plan.all_changes()
+        stage = "preview" if plan.has_changes else "nothing"
         if "enviado" in request.query_params:
             stage = "incomplete" if plan.has_changes else "done"
         return render_template(

@@ -100,8 +100,11 @@ class _ImportPages:
         map_builder: RoomMapBuilder,
         uploads: Uploads[ImportJob],
     ) -> None:
-        self._config, self._directory, self._follower = config, directory, follower
-        self._map_builder, self._uploads = map_builder, uploads
+        self._config = config
+        self._directory = directory
+        self._follower = follower
+        self._map_builder = map_builder
+        self._uploads = uploads
         self._command_sender = CommandSender(config, follower)
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
@@ -131,14 +134,17 @@ class _ImportPages:
     async def handle_upload(self, request: Request, fields: FormData | None = None) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
         faculties = self._config.faculty_names()
-        fields, translate = fields or await read_form(request, accepts_file=True), translations_for(request)
+        fields = fields or await read_form(request, accepts_file=True)
+        translate = translations_for(request)
         file = await self.chooser.read_uploaded_file(request, fields)
-        term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
+        term = str(fields.get("periodo", ""))
+        faculty = str(fields.get("facultad", ""))
         term = term if self._map_builder.has_term(term) else self._map_builder.default_term
         if file is None:
             return await self.show_upload_form(request, 400, error=translate("lists.no_file"), term=term)
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
-        first_day, apart = parse_date_or_none(str(fields.get("desde", ""))), "aparte" in fields
+        first_day = parse_date_or_none(str(fields.get("desde", "")))
+        apart = "aparte" in fields
         list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
             return await self.show_upload_form(request, 400, error=translate("imports.bad_list_name"), term=term)
@@ -230,7 +236,8 @@ class _ImportPages:
         return await self.handle_upload(request, FormData(same_file_form))
 
     async def show_preview(self, request: Request) -> Response:
-        job, person = self._uploads.get(request.path_params["key"]), current_user(request)
+        job = self._uploads.get(request.path_params["key"])
+        person = current_user(request)
         if job is None:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         if not job.parsed_file.has_hours:
@@ -249,7 +256,8 @@ class _ImportPages:
         """Render an import: its progress, its preview, or its results once sending has ended."""
         if job.planning_progress is not None or job.is_sending:
             return render_template(request, "rooms/import_preview.html", job=job, is_busy=True)
-        person, rooms = current_user(request), {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
+        person = current_user(request)
+        rooms = {cell.room.id for cell in self._map_builder.get_room_map(job.term).cells}
         view = ImportView(job, self._config, self._follower, rooms, person, translations_for(request))
         return render_template(
             request,
@@ -275,7 +283,8 @@ class _ImportPages:
 
     async def send(self, request: Request) -> Response:
         """Preview again with the user's choices, or start sending. Sending continues if the user leaves the page."""
-        job, person = self._uploads.get(request.path_params["key"]), current_user(request)
+        job = self._uploads.get(request.path_params["key"])
+        person = current_user(request)
         if job is None or job.parsed_file.problems:
             raise HTTPException(404, translations_for(request)("lists.gone"))
         if person is None or _forbidden_faculties(job, self._config, person):
@@ -360,7 +369,8 @@ class _ImportPages:
 
 def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: SignedInUser, is_unseen: bool) -> bool:
     """Apply the choices of the preview's form, and return whether the user must see a new preview before sending."""
-    old_options, old_choices = job.options, FileChoices() if is_unseen else job.file_choices
+    old_options = job.options
+    old_choices = FileChoices() if is_unseen else job.file_choices
     job.options, choices = _read_options(old_options, fields, person), _read_file_choices(old_choices, fields)
     if choices != job.file_choices:
         job.file_choices = choices
@@ -398,7 +408,8 @@ def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser
 
 
 def _read_file_choices(choices: FileChoices, fields: FormData) -> FileChoices:
-    keeps_rooms, combines = fields.get("aulas") == "conservar", fields.get("juntos") == "1"
+    keeps_rooms = fields.get("aulas") == "conservar"
+    combines = fields.get("juntos") == "1"
     if _has_boxes(fields, "elegidas"):
         return FileChoices(keeps_rooms, combines, "choques" in fields)
     if "juntos" in fields:
