@@ -41,9 +41,9 @@ from ops.lists.times.meeting_rows import RowWeeksParser
 from ops.lists.values.meanings import fields_stated_by
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.planning.changed_meanings import source_key
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
+from projections.rooms.planning.matching.changed_meanings import source_key
 from projections.rooms.planning.row_dates import is_short_event
 
 _STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}

@@ -17,11 +17,11 @@ from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.plan_types import Unassigned
+from projections.rooms.planning.matching.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow
-from projections.rooms.planning.replacements import OTHER_PART_REFUSED
-from projections.rooms.planning.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
+from projections.rooms.planning.solver.plan_types import Unassigned
 from projections.rooms.planning.term_bookings import SupersededAllocation
+from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED
 
 
 class ValueChange(NamedTuple):

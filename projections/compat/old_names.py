@@ -245,20 +245,13 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "ExistingRequest.superseded": "as_superseded",
         "names_of": "listed_section_names",
     },
-    "projections.rooms.planning.dry_run": {"as_sent": "requirements_to_send"},
-    "projections.rooms.planning.ejection_chains": {"add_by_moving": "assign_by_ejection_chains"},
     "projections.rooms.planning.import_ids": {"next_id": "derive_next_id"},
     "projections.rooms.planning.imported_request": {"ImportedRequest.states": "has_stated_field"},
-    "projections.rooms.planning.lower_bound": {
-        "cannot_join": "is_provably_unassignable",
-        "excluded_by": "unassignable_sections",
-        "fewest_unassigned": "unassigned_lower_bound",
+    "projections.rooms.planning.matching.row_changes": {"RowMerger.has_values": "booking_matches_row"},
+    "projections.rooms.planning.matching.row_pairing": {
+        "ListRow.is_open": "is_unpaired",
+        "RowPairing.is_own": "is_from_this_list",
     },
-    "projections.rooms.planning.partial_assignment": {
-        "Assignment.unmoved": "unmoved_allocations",
-        "lowest": "lowest_set_bit",
-    },
-    "projections.rooms.planning.plan_types": {"Plan.assigned": "assigned_count"},
     "projections.rooms.planning.preview": {
         "Former": "SupersededAllocation",
         "ImportPreview.trials": "preview_rows",
@@ -275,30 +268,37 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "ListPreview.withdrawn": "withdrawn_bookings",
         "PreviewRow.replaced": "replaced_allocations",
     },
-    "projections.rooms.planning.preview_rows": {"RowPreparer.unpaired": "describe_unpaired"},
-    "projections.rooms.planning.room_upgrades": {"improve": "improve_assignment"},
-    "projections.rooms.planning.row_changes": {"RowMerger.has_values": "booking_matches_row"},
     "projections.rooms.planning.row_dates": {
         "is_event": "is_short_event",
         "was_rounded": "was_rounded_to_weeks",
         "without_past": "limit_row_from_today",
     },
-    "projections.rooms.planning.row_pairing": {
-        "ListRow.is_open": "is_unpaired",
-        "RowPairing.is_own": "is_from_this_list",
+    "projections.rooms.planning.solver.ejection_chains": {"add_by_moving": "assign_by_ejection_chains"},
+    "projections.rooms.planning.solver.lower_bound": {
+        "cannot_join": "is_provably_unassignable",
+        "excluded_by": "unassignable_sections",
+        "fewest_unassigned": "unassigned_lower_bound",
     },
-    "projections.rooms.planning.search": {
+    "projections.rooms.planning.solver.partial_assignment": {
+        "Assignment.unmoved": "unmoved_allocations",
+        "lowest": "lowest_set_bit",
+    },
+    "projections.rooms.planning.solver.plan_types": {"Plan.assigned": "assigned_count"},
+    "projections.rooms.planning.solver.room_upgrades": {"improve": "improve_assignment"},
+    "projections.rooms.planning.solver.search": {
         "Search.maximize": "maximize_assigned",
         "Search.prioritize": "assign_by_priority",
         "greedy": "greedy_assignment",
     },
-    "projections.rooms.planning.term_bookings": {"TermBooking.superseded": "as_superseded"},
-    "projections.rooms.planning.term_rooms": {
+    "projections.rooms.planning.solver.term_rooms": {
         "TermRooms.available": "available_rooms",
         "TermRooms.ranked": "rank_rooms",
         "TermRooms.suitable": "suitable_rooms",
         "allocations_of": "movable_allocations",
     },
+    "projections.rooms.planning.term_bookings": {"TermBooking.superseded": "as_superseded"},
+    "projections.rooms.planning.trial.dry_run": {"as_sent": "requirements_to_send"},
+    "projections.rooms.planning.trial.preview_rows": {"RowPreparer.unpaired": "describe_unpaired"},
     "projections.rooms.policies.base": {
         "Selection": "RoomSelection",
         "corrected": "apply_room_moves",

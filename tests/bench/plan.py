@@ -54,8 +54,8 @@ from ops.lists.requests import read_requests
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import BUILDINGS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, slots
-from projections.rooms.planning.planner import Plan, Section, plan_rooms
-from projections.rooms.planning.term_rooms import TermRooms
+from projections.rooms.planning.solver.planner import Plan, Section, plan_rooms
+from projections.rooms.planning.solver.term_rooms import TermRooms
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
 

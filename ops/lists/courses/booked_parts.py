@@ -9,8 +9,8 @@ from ops.lists.courses.sections import ImportedSection, merge_rows
 from ops.lists.files.tables import Row
 from ops.lists.list_options import BookedPart, ListedBooking, ListOptions
 from projections.rooms.domain.periods import Times, union
+from projections.rooms.planning.matching.unstated_fields import WITHDRAWN
 from projections.rooms.planning.row_dates import is_short_event
-from projections.rooms.planning.unstated_fields import WITHDRAWN
 
 
 def divide_like_bookings(

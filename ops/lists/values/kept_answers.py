@@ -71,7 +71,7 @@ from projections.rooms.directory.import_answers import (
     has_answers,
 )
 from projections.rooms.domain.origin import FIELD_BY_MEANING
-from projections.rooms.planning.unstated_fields import WITHDRAWN
+from projections.rooms.planning.matching.unstated_fields import WITHDRAWN
 
 _TABLE_ROLES: Final = (CROSS_LISTING, STATUS, SKIP_FLAG)
 """The roles that need format level 5. An older release would take them for room features."""

@@ -36,7 +36,6 @@ from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportAnswersSaved, ImportStarted
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.planning.dry_run import NO_CORRECTION, requirements_to_send
 from projections.rooms.planning.preview import (
     ImportedRequest,
     ImportOptions,
@@ -45,6 +44,7 @@ from projections.rooms.planning.preview import (
 )
 from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep
 from projections.rooms.planning.term_bookings import SupersededAllocation
+from projections.rooms.planning.trial.dry_run import NO_CORRECTION, requirements_to_send
 
 SILENT_MAX: Final = 8
 """Stop sending after this many consecutive requests without a definite result."""

@@ -19,9 +19,9 @@ from projections.rooms.domain.name_matching import name_key
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.plan_types import Phase, Progress
 from projections.rooms.planning.preview import ImportPreview
 from projections.rooms.planning.preview_results import ListPreview
+from projections.rooms.planning.solver.plan_types import Phase, Progress
 
 YOUNG_OBJECTS_MAX: Final = 100_000
 """The garbage collector's threshold during a preview. At its default, large files would be rescanned many times."""

@@ -25,9 +25,9 @@ from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Result
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.list_comparison import Conflict
+from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.row_changes import DATES, DETAILS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, UnlistedMember, UnpairedBooking
-from projections.rooms.planning.row_changes import DATES, DETAILS
 
 UNCLEAR: Final = "UNCLEAR"
 """The status of a row that could not be read, or could mean several bookings."""

@@ -16,7 +16,7 @@ from projections.rooms.commands import NOT_FREE, OVERTAKEN, RELEASED, CorrectPla
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.periods import Times
 from projections.rooms.machine import NAME, RoomsMachine
-from projections.rooms.planning.dry_run import DryRun
+from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.queries.import_changes import ImportChange, ImportChanges, Obstacle, UndoAction
 
 BOOKINGS_PER_CORRECTION: Final = 50

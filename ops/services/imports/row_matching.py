@@ -20,8 +20,8 @@ from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.matching.unstated_fields import is_exam
 from projections.rooms.planning.preview import ImportedRequest
-from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 
 

@@ -28,9 +28,9 @@ from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.events import OVER_CAPACITY
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
+from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_short_event
-from projections.rooms.planning.row_instructors import RowInstructors
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import open_denials
 

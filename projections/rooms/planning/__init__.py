@@ -1,1 +1,5 @@
-"""Dry runs of many requests on a copy of the state."""
+"""Work out what an import or a correction would do, without changing the servers' state.
+
+`preview` runs two stages of an import: `matching`, then `trial`, with rooms from `solver`. The values that the stages
+share are in this package. A stage may change its own working objects, but never what it was given or has returned.
+"""

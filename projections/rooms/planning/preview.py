@@ -18,23 +18,23 @@ from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, r
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.booking_changes import BookingChanges
-from projections.rooms.planning.dry_run import DryRun
-from projections.rooms.planning.held_rooms import add_held_rooms
 from projections.rooms.planning.import_options import ImportOptions as ImportOptions
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
-from projections.rooms.planning.kept_rooms import is_suitable
-from projections.rooms.planning.list_comparison import ListComparison
-from projections.rooms.planning.planner import Plan, Progress, Section, plan_rooms
+from projections.rooms.planning.matching.list_comparison import ListComparison
 from projections.rooms.planning.preview_results import ListPreview as ListPreview
 from projections.rooms.planning.preview_results import PreviewMove as PreviewMove
 from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
 from projections.rooms.planning.preview_results import since_in_effect
-from projections.rooms.planning.preview_rows import RowPreparer
-from projections.rooms.planning.row_clashes import add_clashes
+from projections.rooms.planning.solver.planner import Plan, Progress, Section, plan_rooms
 from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
+from projections.rooms.planning.trial.booking_changes import BookingChanges
+from projections.rooms.planning.trial.dry_run import DryRun
+from projections.rooms.planning.trial.held_rooms import add_held_rooms
+from projections.rooms.planning.trial.kept_rooms import is_suitable
+from projections.rooms.planning.trial.preview_rows import RowPreparer
+from projections.rooms.planning.trial.row_clashes import add_clashes
 from projections.rooms.state.outcomes import CONFIRMED
 from projections.rooms.state.term import Term, TransactionKey
 

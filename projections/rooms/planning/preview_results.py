@@ -17,9 +17,9 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.list_comparison import Conflict
-from projections.rooms.planning.plan_types import Plan, Unassigned
-from projections.rooms.planning.row_changes import FieldChange
+from projections.rooms.planning.matching.list_comparison import Conflict
+from projections.rooms.planning.matching.row_changes import FieldChange
+from projections.rooms.planning.solver.plan_types import Plan, Unassigned
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
 

@@ -1,4 +1,4 @@
-"""The policy for a request that names the room which a plan chose for it (`planning.planner`)."""
+"""The policy for a request that names the room which a plan chose for it (`planning.solver.planner`)."""
 
 from __future__ import annotations
 

@@ -42,8 +42,8 @@ from projections.rooms.commands import ACCEPTED, CANCELED, CONFLICT, DENIED, INV
 from projections.rooms.domain.meeting_times import format_hours_compactly, restrict_to_weeks, weeks_in
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.matching.row_changes import ROOM
 from projections.rooms.planning.preview_results import ListPreview
-from projections.rooms.planning.row_changes import ROOM
 
 LANGUAGE: Final = "en"
 

@@ -42,9 +42,9 @@ from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.dry_run import requirements_to_send
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportOptions, ImportPreview
+from projections.rooms.planning.trial.dry_run import requirements_to_send
 from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.placements import PlacementQuery
 from tests.laws.memory_server import MemoryConnection

@@ -20,7 +20,7 @@ from projections.rooms.commands import (
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.queries.undo import inverse_of
 from tests.unit.rooms.planning.registrar import HEADER, OPERATOR, TEXTS, Registrar
 

@@ -7,11 +7,11 @@ import pytest
 from projections.rooms.domain.catalog import CLASSROOM, Catalog, Room, positions_in
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.planning.partial_assignment import Assignment
-from projections.rooms.planning.plan_types import Section
-from projections.rooms.planning.problem_encoding import PlanningProblem
-from projections.rooms.planning.search import greedy_assignment
-from projections.rooms.planning.term_rooms import TermRooms
+from projections.rooms.planning.solver.partial_assignment import Assignment
+from projections.rooms.planning.solver.plan_types import Section
+from projections.rooms.planning.solver.problem_encoding import PlanningProblem
+from projections.rooms.planning.solver.search import greedy_assignment
+from projections.rooms.planning.solver.term_rooms import TermRooms
 from projections.rooms.state.term import Term
 
 HOURS = "MO 08:00-09:00", "MO 09:00-10:00", "MO 08:00-10:00", "MO 09:00-11:00", "MO 10:00-11:00"

@@ -8,11 +8,11 @@ from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.domain.meeting_times import parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
-from projections.rooms.planning.partial_assignment import NO_ROOM, Assignment
-from projections.rooms.planning.planner import Cause, FullSlot, Phase, Section, plan_rooms
-from projections.rooms.planning.problem_encoding import PlanningProblem
-from projections.rooms.planning.search import Search
-from projections.rooms.planning.term_rooms import TermRooms
+from projections.rooms.planning.solver.partial_assignment import NO_ROOM, Assignment
+from projections.rooms.planning.solver.planner import Cause, FullSlot, Phase, Section, plan_rooms
+from projections.rooms.planning.solver.problem_encoding import PlanningProblem
+from projections.rooms.planning.solver.search import Search
+from projections.rooms.planning.solver.term_rooms import TermRooms
 from projections.rooms.state.term import Term
 from tests.unit.rooms.driver import Driver
 

@@ -1,0 +1,106 @@
+"""Internal: build the row of a cross-listed class of which a list has only some sections."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.instructors import combined_times, with_instructors
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.planning.import_ids import derive_next_id
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.regrouping import Section, sections_of
+from projections.rooms.planning.matching.row_changes import (
+    ACCOUNTS,
+    DETAILS,
+)
+from projections.rooms.planning.matching.row_pairing import ListRow
+from projections.rooms.planning.term_bookings import TermBooking
+
+
+def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> ListRow:
+    """Return one row for a cross-listed class. The sections that these rows do not mention keep their students."""
+    lead, old = rows[0], booking.origin
+    members = dict(zip(booking.names, old.members, strict=False))
+    for row in rows if members else ():
+        if row.request.has_stated_field("seats"):
+            own_members = row.origin.members or ((row.request.faculty_id, row.origin.seats),)
+            members.update(zip(row.names, own_members, strict=False))
+    enrollments = [seats for _, seats in members.values()]
+    if members and old.seats >= sum(seats for _, seats in old.members):
+        seats = min(sum(enrollments), SEATS_MAX)
+    else:  # the sum was capped at the size of an earlier room, or an earlier release did not record its parts
+        seats = max(old.seats, *(row.origin.seats for row in rows))
+    requirements, first = lead.request.fit or ANY, booking.request.fit or ANY
+    is_first = lead.names[0] == booking.names[0]
+    accounts = {account for row in rows for account in (row.request.fit or ANY).accounts}
+    instructors, changes_accounts = [row.request.fit or ANY for row in rows], True
+    if {name for row in rows if row.request.has_stated_field(ACCOUNTS) for name in row.names} != set(booking.names):
+        # The class does not record which section gave each account, so a part of its sections can only add some.
+        changes_accounts = not accounts.issubset(booking.outcome.fit.accounts)
+        accounts.update(booking.outcome.fit.accounts)
+        instructors.append(booking.outcome.fit)
+    requirements = with_instructors(requirements, combined_times(instructors), accounts)._replace(
+        seats=seats,
+        needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in (row.request.fit or ANY).needs)))),
+        group=first.group,
+        also=first.also,
+        details=requirements.details if is_first else (),
+    )
+    stated = lead.request.stated
+    if stated is not None:
+        stated = frozenset(field for field in stated if is_first or not field.startswith(DETAILS)) | {"seats"}
+    request = lead.request._replace(
+        faculty_id=booking.request.faculty_id, program=booking.request.program, fit=requirements, stated=stated
+    )
+    request = request._replace(
+        room=max(row.request.room for row in rows), keeps_room=any(row.request.keeps_room for row in rows)
+    )
+    values = Origin.of(requirements)
+    origin = old._replace(
+        times=lead.origin.times,
+        seats=seats,
+        needs=values.needs,
+        details=values.details,
+        accounts=values.accounts if changes_accounts else old.accounts,
+        members=tuple(members.values()),
+        room=max(row.origin.room for row in rows),
+        rooms_kept=lead.origin.rooms_kept,
+        meanings=lead.origin.meanings,
+    )
+    return ListRow(lead.index, request, booking.names, origin, booking)
+
+
+def row_of_booking(booking: TermBooking, index: int) -> ListRow:
+    """Return the row that a booking had when it was last imported."""
+    current = booking.outcome.fit
+    kept = {
+        name: getattr(current, name) for name in ("seats", "needs", "wishes", "group", "also", "details", "term_start")
+    }
+    request = booking.request._replace(fit=booking.origin.times._replace(**kept), stated=frozenset(("seats", "dates")))
+    return ListRow(index, request._replace(room=booking.origin.room), booking.names, booking.origin)
+
+
+def without_members(row: ListRow, members: Collection[Section], listed: Sequence[ListRow]) -> ListRow:
+    """Return the row of a whole class without some of its members. `listed` are the rows of those that stay."""
+    request, origin, requirements = row.request, row.origin, row.request.fit or ANY
+    sections = sections_of(row)
+    positions = [position for position, section in enumerate(sections) if section not in members]
+    names = tuple(row.names[position] for position in positions)
+    sizes = tuple(origin.members[position] for position in positions if origin.members)
+    seats = min(origin.seats, sum(seats for _, seats in sizes)) if sizes else origin.seats
+    if positions[0] > 0:  # the next member names the class, which has no id or title of that member
+        program, _, group = names[0].rpartition(" ") if requirements.group and " " in names[0] else (names[0], "", "")
+        instructor = tuple(pair for pair in requirements.details if pair[0] == "instructor")
+        own = ImportedRequest(
+            0, "", sections[positions[0]][0], program, 0, 0, Requirements(group=group, details=instructor)
+        )
+        own = next((each.request for each in listed if each.names[0] == names[0]), own)
+        request = request._replace(
+            transaction_id=derive_next_id(request.transaction_id), faculty_id=own.faculty_id, program=own.program
+        )
+        requirements = requirements._replace(group=(own.fit or ANY).group, details=(own.fit or ANY).details)
+        origin = origin._replace(name="", row_id="")
+    request = request._replace(fit=requirements._replace(seats=seats, also=names[1:], name=origin.name))
+    return ListRow(row.index, request, names, origin._replace(members=sizes if names[1:] else ()))

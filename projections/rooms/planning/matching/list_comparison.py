@@ -1,0 +1,373 @@
+"""Compare a list with a term's bookings: what to do for each row, and which bookings have no row any more."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from projections.rooms.commands import Amendment
+from projections.rooms.directory.format_levels import SIXTH_LEVEL
+from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
+from projections.rooms.planning.matching.comparison_results import RowComparison as RowComparison
+from projections.rooms.planning.matching.cross_listed_rows import row_of_booking, without_members
+from projections.rooms.planning.matching.ending_classes import EndingClasses
+from projections.rooms.planning.matching.list_coverage import ListCoverage
+from projections.rooms.planning.matching.meeting_edits import MeetingEdits
+from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
+from projections.rooms.planning.matching.regrouping import (
+    Exchange,
+    Section,
+    connected_groups,
+    find_edits,
+    sections_of,
+)
+from projections.rooms.planning.matching.returning_rows import ReleasedSections
+from projections.rooms.planning.matching.row_changes import (
+    RowMerger,
+)
+from projections.rooms.planning.matching.row_comparer import RowComparer
+from projections.rooms.planning.matching.row_identity import RowIds
+from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
+from projections.rooms.planning.matching.section_spelling import with_known_spellings
+from projections.rooms.planning.matching.unstated_fields import is_exam
+from projections.rooms.planning.matching.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
+from projections.rooms.planning.row_dates import is_over, is_short_event
+from projections.rooms.planning.term_bookings import (
+    Outcomes,
+    SupersededAllocation,
+    TermBooking,
+    released_bookings,
+    term_bookings,
+)
+from projections.rooms.state.outcomes import DENIED
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+
+
+class ListComparison:
+    """The comparison of a list with a term. Its attributes are the result.
+
+    - `rows`: one comparison for each request, in order
+    - `missing`: the requests that this list made and that no row stands for any more
+    - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
+    - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
+    - `missing_members`: by cross-listed class, the sections that have left the list while others stay
+    - `remainders`: the new requests of such classes if only other faculties' members stay. They continue `rows`
+    - `exchanges`: the groups of rows that replace bookings together
+    - `awaiting_rooms`: by index, the bookings that move to their named rooms if those are free
+    - `settled_denials`: by index, the denial to dismiss if the row takes over a booking that was made by hand
+    - `origin_updates`: by index, the amendments that only record kept rooms or a member's faculty for an unchanged row
+    - `handovers`: as in `MovedMeetingMatcher`
+    - `meeting_edits`: by index, the edits by hand of the bookings that get new dates
+    """
+
+    def __init__(
+        self,
+        requests: Sequence[ImportedRequest],
+        state: WriteModel,
+        term: Term,
+        outcomes: Outcomes,
+        options: ImportOptions,
+        context: ListContext,
+    ) -> None:
+        self._options = options
+        self._context = context
+        self._term = term
+        self._is_term_over = is_term_over(term.calendar, options.since)
+        replaces = bool(options.replaces)
+        self._merger = merger = RowMerger(
+            term,
+            options.since,
+            completes_details=replaces,
+            corrects_rounding=replaces and not options.by_faculty,
+            is_activated=state.directory.is_active,
+        )
+        known = term_bookings(state, term, outcomes, requests, context.history._replace(withdrawn=()), options.since)
+        withdrawn = {each for each in known if not each.is_active and each.outcome.seq in context.history.withdrawn}
+        bookings = [booking for booking in known if booking not in withdrawn]
+        exported = _compare_exported_rows(requests, state, context.exported) if context.exported else {}
+        if context.exported:
+            bookings = [booking for booking in bookings if booking.request.key not in context.exported]
+        requests = with_known_spellings(requests, bookings, term.name)
+        rows = list(self._build_list_rows(requests, state.directory.format_level >= SIXTH_LEVEL))
+        self._has_no_timed_rows = bool(requests) and not rows
+        self._coverage = coverage = ListCoverage(requests, rows, context)
+        rows = [row for row in rows if row.index not in exported]
+        timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
+        self._has_weekly_rows = not all(is_short_event(row.origin.times) for row in rows)
+        joined = self._pair_ending_classes(rows, timed_bookings)
+        rows = [row for row in rows if row.index not in joined]
+        self._pairing = RowPairing(
+            rows,
+            timed_bookings,
+            options.list_name,
+            merger.is_unchanged,
+            merger.booking_matches_row,
+            self._may_change,
+            lambda section: options.releases_missing and coverage.covers_section(section),
+        )
+        for row in rows:
+            self._pairing.paired.update(filter(None, (row.booking, *row.former)))
+        self._pairing.run()
+        if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
+            self._pairing.pair_misread_exams()
+        unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
+        self.missing_members = dict(self._find_missing_members(unpaired))
+        self._comparer = comparer = RowComparer(
+            term, options, context, merger, self._pairing, rows, unpaired, withdrawn
+        )
+        self.settled_denials = comparer.settled_denials
+        remainders = self._remove_missing_members(rows, bookings, len(requests))
+        rows += remainders
+        compared = {row.index: comparer.compare(row) for row in rows}
+        if term.calendar is not None and options.since >= str(term.calendar.first):
+            released = released_bookings(state, term, outcomes, requests, context.history)
+            sections = ReleasedSections(released, term, context.history, RowIds(rows, released))
+            for row in rows:
+                compared[row.index] = self._comparer.without_repeated_past(row, compared[row.index], sections)
+        for index, request in enumerate(requests):
+            if index not in compared:
+                compared[index] = exported.get(index) or RowComparison(untimed_request(request, options.list_name))
+        if self._has_no_timed_rows and options.replaces is not False:
+            own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
+            for row, booking in pair_reinterpreted_rows([each.request for each in compared.values()], own, state):
+                compared[row.index] = self._comparer.replace_untimed_row(row, booking)
+                rows.append(row)
+        self.exchanges: list[Exchange] = []
+        self._group_replacements(rows, compared)
+        self.missing: list[TermBooking] = []
+        self.unlisted: list[TermBooking] = []
+        self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
+        if unpaired:
+            self._classify_unpaired_bookings(unpaired, requests, state)
+        self.handovers = self._match_moved_meetings(rows, timed_bookings, compared)
+        self.meeting_edits = dict(self._find_meeting_edits(rows, compared))
+        self.awaiting_rooms: dict[int, SupersededAllocation] = {}
+        self.origin_updates: dict[int, Amendment] = {}
+        # A sender who has only programs' keys can still send an unchanged list.
+        for row in rows if context.is_operator and not self._is_term_over else ():
+            if row.origin.rooms_kept and row.index < len(requests):
+                self._add_optional_changes(row, compared[row.index])
+        for index, first in joined.items():
+            compared[index] = RowComparison(requests[index], first.booking, same_as=first.index)
+        self.rows = [compared[index] for index in range(len(requests))]
+        self.remainders = [compared[row.index] for row in remainders]
+
+    def _pair_ending_classes(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> dict[int, ListRow]:
+        """Pair the last rows of weekly classes, and return `EndingClasses.joined`."""
+        calendar = self._term.calendar
+        options = self._options
+        if calendar is None or options.replaces is False or not date_scope(calendar, options.since).is_default:
+            return {}
+        classes = EndingClasses(calendar, options.since)
+        classes.pair(
+            rows, [each for each in bookings if each.has_origin and each.origin.list_name == options.list_name]
+        )
+        return classes.joined
+
+    def _may_change(self, row: ListRow, booking: TermBooking) -> bool:
+        # In its last weeks, a list of classes must not take the bookings of a list of exams.
+        if row.origin.is_beside_classes and is_exam(booking.origin) and not self._has_weekly_rows:
+            return row.origin.times.hours == booking.origin.times.hours and self._merger.may_change(row, booking)
+        return self._merger.may_change(row, booking)
+
+    def _match_moved_meetings(
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], compared: dict[int, RowComparison]
+    ) -> dict[int, dict[Occurrence, int]]:
+        """Update the rows that state moved meetings, and return `MovedMeetingMatcher.handovers`."""
+        if self._term.calendar is None or self._options.replaces is False:
+            return {}
+        released = self.missing if self._options.releases_missing else ()
+        cancelled = self._context.history.cancelled_dates
+        moved = MovedMeetingMatcher(self._term, self._options.since, bookings, compared, released, cancelled)
+        compared.update({row.index: moved.match(row) for row in rows})
+        return moved.handovers
+
+    def _find_meeting_edits(
+        self, rows: Sequence[ListRow], compared: dict[int, RowComparison]
+    ) -> Iterator[tuple[int, MeetingEdits]]:
+        for row in rows:
+            comparison = compared[row.index]
+            if comparison.booking and comparison.amendment and comparison.amendment.dates:
+                edits = self._merger.meeting_edits(comparison.booking, row)
+                if edits and edits.removed:
+                    yield row.index, edits
+
+    def _remove_missing_members(
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], first_index: int
+    ) -> list[ListRow]:
+        """Let a class without its missing members replace each booking. Return the rows of those that had none."""
+        if not (self.missing_members and self._options.releases_missing) or self._options.replaces is False:
+            return []
+        for row in rows:
+            if row.booking in self.missing_members and row.classmates and row is row.classmates[0]:
+                row.former, row.leaving = [row.booking], self.missing_members[row.booking]
+        successors = {seq: booking for booking in bookings if booking.is_active for seq in booking.origin.replaces}
+        remainders: list[ListRow] = []
+        for booking, members in self.missing_members.items():
+            if booking in self._pairing.paired or not (
+                self._context.follows_steps and self._comparer.may_amend(booking)
+            ):
+                continue
+            index = first_index + len(remainders)
+            row = replace(without_members(row_of_booking(booking, index), members, ()), former=[booking])
+            if (successor := successors.get(booking.outcome.seq)) and successor.names == row.names:
+                row = replace(row_of_booking(successor, index), booking=successor)  # the import was interrupted
+            if self._context.faculty_ids is None or row.request.faculty_id in self._context.faculty_ids:
+                remainders.append(row)
+        return remainders
+
+    def _build_list_rows(self, requests: Sequence[ImportedRequest], records_kept_rooms: bool) -> Iterator[ListRow]:
+        has_classes = any(request.fit and request.fit.hours and not is_short_event(request.fit) for request in requests)
+        for index, request in enumerate(requests):
+            if (requirements := request.fit) is not None and requirements.hours:
+                rooms_kept = KEPT if request.keeps_room or self._context.keeps_rooms else NOT_KEPT
+                # The requests of an earlier preview have their rows' values in their origin.
+                origin = Origin.from_stored(requirements.origin) or Origin.of(requirements)._replace(
+                    members=request.members,
+                    list_name=self._options.list_name,
+                    row_id=request.stored_row_id,
+                    is_beside_classes=has_classes and is_short_event(requirements),
+                    room=request.room if request.keeps_room else "",
+                    meanings=request.meanings,
+                    sources=request.sources,
+                    rooms_kept=rooms_kept if records_kept_rooms else "",
+                )
+                yield ListRow(index, request, request.names, origin)
+
+    def _group_replacements(self, rows: Sequence[ListRow], compared: dict[int, RowComparison]) -> None:
+        """Fill `exchanges`. If one row of a group has a conflict, the others get it too."""
+        replaced = {}
+        for row in rows if self._options.replaces is not False else ():
+            comparison = compared[row.index]
+            if bookings := {*row.former, *comparison.former} - {comparison.booking}:
+                replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)
+        running_sections = self._running_sections(rows) if replaced else set()
+        for group in connected_groups(replaced):
+            bookings_in_force = list({each: None for row in group for each in replaced[row] if each.is_active})
+            is_corrected = any(map(self._merger.corrected_fields, bookings_in_force))
+            is_edited, loses_edits = find_edits(group, bookings_in_force, self._term, self._options.since)
+            # A part that is over needs no request, and must not stop the others.
+            past = [row for row in group if compared[row.index].conflict == Conflict.TERM_OVER]
+            going_on = {booking for row in group if row not in past for booking in replaced[row]}
+            if all(row.names in running_sections for row in past):  # nor is it a conflict if its booking is over too
+                going_on.update(each for each in bookings_in_force if not self._merger.has_coming_meetings(each))
+            for row in past if going_on.issuperset(bookings_in_force) else ():
+                compared[row.index] = RowComparison(row.request, replaced[row][0])
+            conflict = next(filter(None, (compared[row.index].conflict for row in group)), None)
+            is_protected = any(row.former for row in group) and not any(
+                map(self._comparer.list_overrides_booking, group)
+            )
+            if is_protected and (is_corrected or loses_edits):
+                conflict = conflict or Conflict.CORRECTED
+            if conflict is None:
+                self.exchanges.append(Exchange(sorted(row.index for row in group), is_edited or is_corrected))
+                continue
+            for row in group:
+                comparison = compared[row.index]
+                if comparison.booking is not None:
+                    compared[row.index] = comparison._replace(former=[*{comparison.booking} & {*comparison.former}])
+                elif comparison.conflict is None:
+                    compared[row.index] = self._comparer.report_conflict(
+                        row, conflict, replaced[row], comparison.changes
+                    )
+
+    def _running_sections(self, rows: Sequence[ListRow]) -> set[tuple[str, ...]]:
+        """Return the names of the rows that have coming meetings, if the term is running."""
+        calendar = self._term.calendar
+        today = date_scope(calendar, self._options.since).first
+        if calendar is None or today is None:
+            return set()
+        return {row.names for row in rows if not is_over(row.origin.times, calendar, today)}
+
+    def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
+        """Add a row to `awaiting_rooms` or `origin_updates`, if it belongs there."""
+        booking, room = comparison.booking, row.origin.room
+        if booking is None or comparison.room_amendment or comparison.same_as is not None:
+            return
+        if row.is_unpaired and not comparison.amendment:  # it only states a moved meeting of the booking
+            return
+        if not (booking.is_active and self._pairing.is_from_this_list(booking) and self._comparer.may_amend(booking)):
+            return
+        origin = old = booking.origin
+        if old.members and row.names == booking.names and sections_of(row) != sections_of(booking):
+            origin = old._replace(members=row.origin.members)  # or the member's former faculty could remove it
+        if old.has_kept_rooms:
+            is_entitled = room and room == old.room and booking.may_return_to_named_room
+            # An amendment may take a booking out of its room.
+            if is_entitled and (comparison.amendment or booking.rooms(self._term, self._options.since) != (room,)):
+                self.awaiting_rooms[row.index] = booking.as_superseded(self._term, self._options.since)
+        elif booking.has_origin and row.origin.rooms_kept == KEPT and (room or old.rooms_kept):
+            # An older origin without a room may have kept rooms, so it waits for its row's next change.
+            new = self._merger.merged_origin(row, booking, ())
+            origin = origin._replace(room=new.room, rooms_kept=new.rooms_kept)
+        if origin != old and not comparison.amendment:
+            self.origin_updates[row.index] = Amendment(*booking.request.key, origin=origin.to_stored())
+
+    def _classify_unpaired_bookings(
+        self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], state: WriteModel
+    ) -> None:
+        """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
+        sent_keys = untimed_keys(requests, state)
+        listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
+        for booking in bookings:
+            if booking in self._pairing.paired or not self._coverage.includes_booking(booking):
+                continue
+            has_all_members = self._coverage.includes_all_members(booking)
+            if keys := self._coverage.unclear_keys(booking):
+                self.unclear += [(key, booking) for key in keys]
+            elif has_all_members and booking.request.key not in sent_keys and self._may_be_missing(booking):
+                self.missing.append(booking)
+            elif booking.is_active and booking.outcome.fit.hours and booking not in self.missing_members:
+                is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
+                if not is_named and booking.origin.list_name == self._options.list_name:
+                    self.unlisted.append(booking)
+
+    def _find_missing_members(self, unpaired: Sequence[TermBooking]) -> Iterator[tuple[TermBooking, list[Section]]]:
+        """Yield the cross-listed classes that go on although some of their members have left the list."""
+        absent = {
+            each: sections_of(each)
+            for each in unpaired
+            if each.origin.members and not self._coverage.unclear_keys(each)
+        }
+        for booking, sections in (absent | self._pairing.absent_members).items():
+            members = list(filter(self._coverage.covers_section, sections))
+            if 0 < len(members) < len(booking.names) and self._may_be_missing(booking):
+                yield booking, members
+
+    def _may_be_missing(self, booking: TermBooking) -> bool:
+        """Return whether a booking came from a list like this one, and still needs a room or a decision."""
+        outcome, open_denials, releasable = (
+            booking.outcome,
+            self._context.history.open_denials,
+            self._context.releasable,
+        )
+        # An export cannot list a class without a room.
+        is_denial = booking.has_origin and outcome.ending == DENIED and self._context.exported is None
+        is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
+        if self._is_term_over or not (is_open and self._pairing.is_from_this_list(booking)):
+            return False
+        if releasable is not None and booking.request.transaction_id not in releasable:
+            return False
+        if not outcome.fit.hours:
+            return self._has_no_timed_rows
+        return self._coverage.covers_activity(booking.origin) and self._merger.has_coming_meetings(booking)
+
+
+def _compare_exported_rows(
+    requests: Sequence[ImportedRequest], state: WriteModel, keys: Collection[tuple[int, str]]
+) -> dict[int, RowComparison]:
+    """Pair the unchanged rows of an export with their bookings, including those that `term_bookings` omits."""
+    compared = {}
+    for index, request in enumerate(requests):
+        outcome = state.find_outcome(request.faculty_id, request_id_of(request.transaction_id))
+        if request.key in keys and outcome is not None:
+            booking = TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False)
+            compared[index] = RowComparison(request, booking)
+    return compared

@@ -1,0 +1,527 @@
+"""Internal: decide what to do for one row, given the bookings that it stands for."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import Final
+
+from projections.rooms.commands import Amendment
+from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
+from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
+from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
+from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
+from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
+from projections.rooms.planning.matching.regrouping import (
+    is_part_of,
+)
+from projections.rooms.planning.matching.returning_rows import ReleasedSections
+from projections.rooms.planning.matching.row_changes import (
+    ACCOUNTS,
+    DATES,
+    DETAILS,
+    FACULTY,
+    HOURS,
+    LIST,
+    NEEDS,
+    ROOM,
+    ROOMS,
+    SECTIONS,
+    TIMES,
+    FieldChange,
+    RowMerger,
+)
+from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing, room_kind
+from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
+from projections.rooms.planning.row_dates import is_over, is_short_event
+from projections.rooms.planning.term_bookings import (
+    TermBooking,
+)
+from projections.rooms.state.outcomes import CONFIRMED, DENIED
+from projections.rooms.state.term import Term
+
+_INSTRUCTOR: Final = DETAILS + "instructor"
+
+
+class RowComparer:
+    """Compare the rows of a finished `pairing`. `withdrawn` are the bookings whose rows left the list earlier."""
+
+    def __init__(
+        self,
+        term: Term,
+        options: ImportOptions,
+        context: ListContext,
+        merger: RowMerger,
+        pairing: RowPairing,
+        rows: Sequence[ListRow],
+        unpaired: Sequence[TermBooking],
+        withdrawn: Collection[TermBooking],
+    ) -> None:
+        self._term = term
+        self._options = options
+        self._context = context
+        self._merger = merger
+        self._pairing = pairing
+        self._is_term_over = is_term_over(term.calendar, options.since)
+        self._withdrawn_by_row = pairing.find_returning_rows(withdrawn) if withdrawn else {}
+        self._manual_bookings = defaultdict[Hashable, list[TermBooking]](list)
+        self._other_list_bookings = defaultdict[Hashable, list[TermBooking]](list)
+        self._index_bookings_outside_list(unpaired)
+        replaceable = chain(unpaired, *(row.former for row in rows))
+        self._replaceable = {booking.outcome.seq: booking for booking in replaceable if booking.is_active}
+        self.settled_denials: dict[int, tuple[int, str]] = {}
+
+    def compare(self, row: ListRow) -> RowComparison:
+        return self._if_allowed(row, self._with_left_over(row, self._compare(row)))
+
+    def _index_bookings_outside_list(self, unpaired: Sequence[TermBooking]) -> None:
+        """Index by faculty and name the active bookings that were made by hand or by other lists."""
+        for booking in unpaired:
+            if booking.is_active and not self._pairing.is_from_this_list(booking):
+                by_name = self._other_list_bookings if booking.is_imported else self._manual_bookings
+                for name in {*booking.names, booking.displayed_name}:
+                    by_name[booking.request.faculty_id, name].append(booking)
+
+    def replace_untimed_row(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        changes = list(self._merger.describe(row, booking, self._merger.changed_fields(row, booking)))
+        comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)
+        if not changes and not comparison.request.meanings and row.names == booking.names:
+            comparison = RowComparison(row.request, booking)  # the list only lacks the meaning's column
+        self._pairing.paired.add(booking)
+        return self._if_allowed(row, comparison)
+
+    def _if_allowed(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        return self._check_permission(row, self._without_past_changes(row, comparison))
+
+    def _with_left_over(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        """Add the bookings that an interrupted import did not release after it had requested the row's rooms."""
+        if row.booking is None or comparison.conflict or self._options.replaces is False:
+            return comparison
+        left_over = [self._replaceable[seq] for seq in row.booking.origin.replaces if seq in self._replaceable]
+        if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
+            return comparison
+        self._pairing.paired.update(left_over)
+        return comparison._replace(former=[*comparison.former, *left_over])
+
+    def may_amend(self, booking: TermBooking) -> bool:
+        allowed = self._context.faculty_ids
+        return self._options.replaces is not False and (allowed is None or booking.request.faculty_id in allowed)
+
+    def _compare(self, row: ListRow) -> RowComparison:
+        if self._options.replaces is False and (earlier_booking := _booking_from_older_release(row)):
+            return RowComparison(row.request, earlier_booking)
+        if row.candidates:
+            return self.report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
+        if row.former and not row.classmates:
+            return self._compare_regrouped_row(row)
+        if (booking := row.booking) is None:
+            return (
+                self._compare_new_row(row) if row.misread_as is None else self._compare_misread_row(row, row.misread_as)
+            )
+        if row.classmates:
+            return self._compare_cross_listed(row, booking)
+        if not booking.is_active:
+            return self._compare_with_ended_request(row, booking)
+        if self._pairing.is_from_this_list(booking):
+            is_misread = not booking.has_origin and is_short_event(row.origin.times) and not booking.origin.times.weeks
+            is_misread = is_misread and MEANS_WEEKS not in row.origin.meanings
+            if is_misread and not booking.outcome.fit.weeks and not self._may_adopt_booking(row):
+                changes = list(self._merger.describe(row, booking, [DATES]))
+                return self.report_conflict(row, Conflict.MISREAD, [booking], changes)
+            return self._compare_booked(row, booking)
+        if booking.is_imported and not booking.origin.list_name and self._options.replaces is not False:
+            return self._adopt_booking(row, booking, [FieldChange(LIST, "", self._options.list_name)])
+        return RowComparison(row.request, booking)
+
+    def list_overrides_booking(self, row: ListRow) -> bool:
+        return bool(self._options.replaces) or row.index in self._options.overruled
+
+    def _may_adopt_booking(self, row: ListRow) -> bool:
+        return self._options.adopts or row.index in self._options.overruled
+
+    def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
+        earlier = replaced or self._withdrawn_by_row.get(row.index, ())
+        row = with_kept_values(row, earlier) if earlier else row
+        # The request also succeeds the bookings that were released for an interrupted attempt.
+        released = [seq for booking in replaced if booking.is_interrupted for seq in booking.origin.replaces]
+        replaces = tuple(dict.fromkeys((*(booking.outcome.seq for booking in replaced), *released)))
+        requirements = row.request.fit or ANY
+        origin = row.origin._replace(replaces=replaces)
+        # A list without accounts removes none, but an ended booking's accounts do not pass to another instructor.
+        sources = [each.outcome.fit for each in earlier if each.is_active or not _names_other_instructor(row, each)]
+        if sources and not row.request.has_stated_field(ACCOUNTS):
+            requirements = self._merger.instructors.inherit(requirements, sources)
+            origin = origin.with_accounts(requirements.accounts)
+        request = row.request._replace(is_spread=any(booking.request.is_spread for booking in earlier))
+        return with_origin(request, requirements, origin)
+
+    def report_conflict(
+        self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
+    ) -> RowComparison:
+        """Leave the bookings alone. If the user chose to add changed rows, the row is a further request instead."""
+        if self._options.replaces is False:
+            return RowComparison(self._new_request(row), former=bookings, changes=changes)
+        return RowComparison(row.request, former=bookings, changes=changes, conflict=conflict)
+
+    def _overlapping_manual_bookings(self, row: ListRow) -> list[TermBooking]:
+        return self._overlapping_bookings(row, self._manual_bookings_of(row))
+
+    def _overlapping_bookings(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
+        """A section's lab is another class than its lecture, unless they have the same hours."""
+        meetings = self._merger.meetings
+        return [
+            booking
+            for booking in bookings
+            if is_short_event(booking.origin.times) == is_short_event(row.origin.times)
+            and (room_kind(booking) == room_kind(row) or booking.origin.times.hours == row.origin.times.hours)
+            and meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))
+        ]
+
+    def _manual_bookings_of(self, row: ListRow) -> list[TermBooking]:
+        bookings = (self._manual_bookings.get((row.request.faculty_id, name), ()) for name in row.names)
+        unpaired = (booking for group in bookings for booking in group if booking not in self._pairing.paired)
+        return list(dict.fromkeys(unpaired))
+
+    def _compare_new_row(self, row: ListRow) -> RowComparison:
+        if not (overlapping := self._overlapping_manual_bookings(row)):
+            others = self._overlapping_bookings(
+                row, self._other_list_bookings.get((row.request.faculty_id, row.names[0]), ())
+            )
+            request = self._new_request(row)
+            return RowComparison(request, hand_bookings=self._manual_bookings_of(row), other_lists=others)
+        booking = overlapping[0]
+        fields = self._merger.changed_fields(row, booking)
+        changes = list(self._merger.describe(row, booking, fields))
+        if not self._may_adopt_booking(row) or overlapping[1:] or booking.names != row.names:
+            return self.report_conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
+        self._pairing.paired.add(booking)
+        return self._change_booking(row, booking, fields, fields, changes)
+
+    def _adopt_booking(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
+        """Record in a booking that already has a row's values that it now belongs to this list."""
+        origin = self._merger.merged_origin(row, booking, ())
+        return RowComparison(row.request, booking, self._merger.amendment(row, booking, (), origin), [booking], changes)
+
+    def _compare_booked(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        merger = self._merger
+        fields = merger.changed_fields(row, booking)
+        if not fields:
+            if self._may_take_exam_from_class_list(row, booking):
+                return self._adopt_booking(row, booking, [])
+            return self._compare_unchanged(row, booking)
+        if self._options.replaces is False:
+            return self._compare_without_replacing(row, booking, fields)
+        pending = merger.pending_fields(row, booking, fields)
+        corrected = merger.corrected_fields(booking)
+        if merger.meeting_edits(booking, row):
+            corrected -= {HOURS, DATES}
+        # A short course or a list of dates gets its dates and hours together.
+        if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
+            corrected.add(DATES)
+        if merger.instructors.substitutes(booking.outcome.fit, booking.origin):  # they survive a handover
+            corrected.discard(ACCOUNTS)
+        if corrected.intersection(pending, (ACCOUNTS, _INSTRUCTOR)):  # a name and its account change together
+            corrected.update((ACCOUNTS, _INSTRUCTOR))
+        conflicts = [] if self.list_overrides_booking(row) else [field for field in pending if field in corrected]
+        conflict = Conflict.CORRECTED
+        if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_former_accounts(row, booking):
+            conflict = conflict if conflicts else Conflict.ACCOUNTS_UNKNOWN
+            conflicts.append(_INSTRUCTOR)
+        changes = list(merger.describe(row, booking, pending, conflicts))
+        if (
+            FACULTY in fields
+            and booking.request.faculty_id not in self._pairing.faculty_ids
+            and not self._may_adopt_booking(row)
+        ):
+            return self.report_conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
+        has_new_times = HOURS in pending or DATES in pending
+        if has_new_times and not self._may_adopt_booking(row) and self._overlapping_manual_bookings(row):
+            return self.report_conflict(row, Conflict.HAND_BOOKING, [booking], changes)
+        applied = [field for field in pending if field not in conflicts]
+        if merger.needs_new_request(row, booking, applied) and conflicts:
+            return self.report_conflict(row, conflict, [booking], changes)
+        imported = [field for field in fields if field not in conflicts]
+        if not imported:
+            return self.report_conflict(row, conflict, [booking], changes)
+        comparison = self._change_booking(row, booking, imported, applied, changes)
+        return comparison._replace(conflict=conflict) if conflicts else comparison
+
+    def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
+        is_exam_beside_classes = booking.origin.is_beside_classes and not booking.was_weekly
+        return self.may_amend(booking) and is_exam_beside_classes and is_in_exam_list(row)
+
+    def _compare_without_replacing(self, row: ListRow, booking: TermBooking, fields: list[str]) -> RowComparison:
+        """Compare a changed row when the user chose to add such rows as further requests."""
+        if all(field in (ROOM, ACCOUNTS) or field.startswith(DETAILS) for field in fields):
+            return self._compare_unchanged(row, booking)  # these are no reason for a further room
+        pending = self._merger.pending_fields(row, booking, fields)
+        if not pending:
+            return self._compare_unchanged(row, booking)
+        return self.report_conflict(
+            row, Conflict.CORRECTED, [booking], list(self._merger.describe(row, booking, pending))
+        )
+
+    def _compare_unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        merger, corrections = self._merger, []
+        if corrected := merger.corrected_fields(booking):
+            corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
+        postponed = merger.postponed_fields(row, booking)
+        return RowComparison(row.request, booking, corrections=corrections, postponed=postponed)
+
+    def _change_booking(
+        self,
+        row: ListRow,
+        booking: TermBooking,
+        imported: Sequence[str],
+        applied: Sequence[str],
+        changes: Sequence[FieldChange],
+    ) -> RowComparison:
+        """Give a booking the `applied` fields of its row, and record the `imported` ones in its origin."""
+        merger = self._merger
+        origin = merger.merged_origin(row, booking, imported)
+        if not merger.needs_new_request(row, booking, applied):
+            if ROOM in applied:
+                return self._change_booking_and_room(row, booking, imported, applied, changes)
+            amendment = merger.amendment(row, booking, applied, origin)
+            plain_amendment = amendment._replace(origin=None)
+            is_older_import = booking.is_imported and not booking.has_origin and imported == applied
+            if (
+                is_older_import
+                and not origin.meanings
+                and NEEDS not in applied
+                and len(plain_amendment) < len(amendment)
+                and plain_amendment.values
+            ):
+                amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
+            return RowComparison(row.request, booking, amendment, [booking], changes)
+        request = row.request._replace(is_spread=booking.request.is_spread)
+        if ROOMS not in applied:
+            request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
+        requirements = merger.merged_requirements(row, booking, applied)
+        request = with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
+        return RowComparison(request, former=[booking], changes=changes)
+
+    def _change_booking_and_room(
+        self,
+        row: ListRow,
+        booking: TermBooking,
+        imported: Sequence[str],
+        applied: Sequence[str],
+        changes: Sequence[FieldChange],
+    ) -> RowComparison:
+        """Apply the other fields first, because the new room may be free only at the new times."""
+        origin = self._merger.merged_origin(row, booking, imported)
+        amendment = self._merger.amendment(row, booking, applied, origin._replace(room=booking.origin.room))
+        return RowComparison(
+            row.request,
+            booking,
+            amendment if imported != [ROOM] else None,
+            [booking],
+            changes,
+            room_amendment=Amendment(*booking.request.key, origin=origin.to_stored()),
+        )
+
+    def _compare_with_ended_request(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
+        fields = self._merger.changed_fields(row, booking)
+        has_new_instructors = ACCOUNTS in fields and booking.outcome.ending == DENIED
+        fields = [field for field in fields if field not in (ROOM, ACCOUNTS) and not field.startswith(DETAILS)]
+        has_new_times = HOURS in fields or DATES in fields
+        changes = list(self._merger.describe(row, booking, fields))
+        if booking.outcome.ending == CONFIRMED:
+            if not has_new_times:  # a new enrollment does not revive a class that was cancelled
+                return RowComparison(row.request, booking)
+            if self._options.replaces is None and not self.list_overrides_booking(row):
+                if request := self._request_for_added_dates(row, booking):
+                    return RowComparison(request, changes=changes)
+                return self.report_conflict(row, Conflict.RELEASED, [booking], changes)
+        elif self._overlapping_manual_bookings(row):
+            if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
+                self.settled_denials[row.index] = booking.request.key
+            return self._compare_new_row(row)
+        is_dismissed = booking.outcome.seq in self._context.history.dismissed
+        if is_dismissed and not fields:
+            return RowComparison(row.request, booking)
+        if has_new_instructors and not fields and self._options.replaces is not False:
+            # A denied request cannot be amended, and its class still has meetings. The new one has the remaining ones.
+            first_day = date_scope(self._term.calendar, self._options.since).first
+            changes = list(self._merger.describe(row, booking, [ACCOUNTS]))
+            return RowComparison(self._new_request(row, [booking]), changes=changes, first_day=first_day)
+        if booking.is_interrupted:
+            return RowComparison(self._new_request(row, [booking]), changes=changes)
+        if not fields or (is_dismissed and not has_new_times):
+            return RowComparison(self._new_request(row, [booking]), retries=booking)
+        return RowComparison(self._new_request(row, [booking]), changes=changes)
+
+    def _request_for_added_dates(self, row: ListRow, booking: TermBooking) -> ImportedRequest | None:
+        """Return a request for the dates that a row adds to a booking which ended with its cancelled meetings."""
+        calendar = self._term.calendar
+        if calendar is None or not is_single_date(booking.origin.times) or self._overlapping_manual_bookings(row):
+            return None
+        cancelled = listed_meetings(booking.origin.times, calendar)
+        listed = listed_meetings(row.origin.times, calendar)
+        added = listed_meetings(row.origin.times, calendar, self._options.since) - cancelled
+        # Releasing several meetings at once cancels the class itself.
+        is_class_released = len(cancelled) > 1 and booking.outcome.released_seq
+        if is_class_released or not added or not cancelled <= listed:
+            return None
+        request = self._new_request(row, [booking])
+        return request._replace(fit=with_meetings(request.fit or ANY, added, calendar))
+
+    def _compare_misread_row(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Compare a row that an earlier release denied under another name, or took for a repetition of another row."""
+        is_retried = self._options.again and not booking.outcome.released_seq
+        if not (is_retried or self.list_overrides_booking(row) or self._options.replaces is False):
+            return self.report_conflict(
+                row, Conflict.MISREAD, [booking], [FieldChange(SECTIONS, booking.names, row.names)]
+            )
+        comparison = self._compare_new_row(row)
+        if booking.is_active or comparison.former:
+            return comparison
+        return comparison._replace(request=self._new_request(row, [booking]))
+
+    def _compare_regrouped_row(self, row: ListRow) -> RowComparison:
+        """Compare a row with the bookings and denied requests whose meetings it takes over."""
+        active = [booking for booking in row.former if booking.is_active]
+        released = [booking for booking in row.former if booking.is_released]
+        changes = self._merger.describe_regrouping(row)
+        if self._options.replaces is False:
+            return self.report_conflict(row, Conflict.MISREAD, active, changes)
+        if len(released) == len(row.former) and is_part_of(row, released):
+            return RowComparison(row.request, released[0])  # regrouping does not revive a class that was cancelled
+        if not self.list_overrides_booking(row):
+            if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in active):
+                return self.report_conflict(row, Conflict.MISREAD, active, changes)
+            if released:
+                return self.report_conflict(row, Conflict.RELEASED, [*active, *released], changes)
+        booked_names = {name for booking in active for name in booking.names}
+        by_hand = [each for each in self._overlapping_manual_bookings(row) if booked_names.isdisjoint(each.names)]
+        if by_hand:  # a section that joins the class would be booked twice
+            return self.report_conflict(row, Conflict.HAND_BOOKING, [*active, *by_hand], changes)
+        first_day = date_scope(self._term.calendar, self._options.since).first
+        return RowComparison(self._new_request(row, row.former), former=active, changes=changes, first_day=first_day)
+
+    def _compare_cross_listed(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Compare the rows of some sections of a cross-listed class, as one row, with the class's booking."""
+        if row is not row.classmates[0] and self._options.replaces is not False:
+            return RowComparison(row.request, booking, same_as=row.classmates[0].index)
+        whole = merge_cross_listed_rows(row.classmates, booking)
+        if row.former:
+            whole = without_members(whole, row.leaving, row.classmates)
+            comparison = self._compare_regrouped_row(
+                replace(row if row.names == whole.names else whole, former=row.former)
+            )
+        elif booking.is_active:
+            comparison = self._compare_booked(whole, booking)
+        else:
+            comparison = self._compare_with_ended_request(whole, booking)
+        is_listed_whole = {name for classmate in row.classmates for name in classmate.names} == set(whole.names)
+        fields = {change.field for change in comparison.changes}
+        if comparison.former and self._options.replaces is False:
+            return self.report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
+        if TIMES in fields and not is_listed_whole and not self.list_overrides_booking(row):
+            return self.report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
+        request = row.request._replace(room=whole.request.room, keeps_room=whole.request.keeps_room)
+        return comparison._replace(request=request) if comparison.booking or comparison.conflict else comparison
+
+    def _without_past_changes(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        """After the term's last day, leave every booking alone. Only rows that never met are requested."""
+        if not self._is_term_over or self._options.replaces is False:
+            return comparison
+        if comparison.former:
+            return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
+        return comparison
+
+    def without_repeated_past(
+        self, row: ListRow, comparison: RowComparison, sections: ReleasedSections
+    ) -> RowComparison:
+        """Book a section that had a booking before from today on, or not at all if its meetings are over."""
+        if comparison.conflict is not None:
+            return comparison
+        if comparison.booking is not None:
+            return self._release_if_over(row, comparison, sections) if comparison.amendment else comparison
+        calendar = self._term.calendar
+        today = parse_date(self._options.since)
+        assert calendar is not None
+        if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
+            has_met = any(has_past_meeting(booking.outcome.hours, calendar, today) for booking in comparison.former)
+            if (
+                has_met
+                and self._options.replaces is not False
+                and is_over(comparison.request.fit or ANY, calendar, today)
+            ):
+                return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
+            return comparison
+        if not (bookings := sections.bookings_of(row)):
+            return comparison
+        first_day = sections.first_free_day(bookings, today)
+        if not is_over(stated_times(comparison.request.fit or ANY), calendar, first_day):
+            return comparison._replace(first_day=first_day)
+        if self._is_term_over:
+            return self.report_conflict(row, Conflict.TERM_OVER, ())
+        return RowComparison(row.request, sections.last_holder(row, bookings))
+
+    def _release_if_over(self, row: ListRow, comparison: RowComparison, sections: ReleasedSections) -> RowComparison:
+        """Release a booking that has not met, if its row now has only meetings that an earlier booking had."""
+        calendar = self._term.calendar
+        today = parse_date(self._options.since)
+        booking = comparison.booking
+        assert calendar is not None and booking is not None
+        has_new_times = any(change.field == TIMES for change in comparison.changes)
+        if not has_new_times or row.classmates or not is_over(row.origin.times, calendar, today):
+            return comparison
+        earlier = sections.bookings_of(row)
+        if not earlier or has_past_meeting(booking.outcome.hours, calendar, today):
+            return comparison
+        holder = sections.last_holder(row, earlier)
+        if not holder.past_times(self._term).overlaps(Times.of(row.origin.times.times)):
+            return comparison
+        return RowComparison(row.request, holder, former=comparison.former, changes=comparison.changes)
+
+    def _check_permission(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        """Report a change to another faculty's booking for its row, if the sender may not make it."""
+        allowed = self._context.faculty_ids
+        if (
+            not comparison.former
+            or allowed is None
+            or self._options.replaces is False
+            or (comparison.conflict and not (comparison.amendment or comparison.room_amendment))
+        ):
+            return comparison
+        if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
+            return comparison
+        return self.report_conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
+
+
+def _booking_from_older_release(row: ListRow) -> TermBooking | None:
+    """Return the booking that has a row's id but other times, if the row's meetings are all booked already.
+
+    An earlier release read the row differently (see `ops.lists.courses.released_ids`), so it needs no further room.
+    """
+    bookings = [booking for booking in (row.booking, *row.candidates, *row.former) if booking and booking.is_active]
+    if Times.of(row.origin.times.hours) - union(Times.of(booking.origin.times.hours) for booking in bookings):
+        return None
+    for booking in bookings:
+        if booking.request.key == row.request.key and booking.origin.times.hours != row.origin.times.hours:
+            return booking
+    return None
+
+
+def _names_other_instructor(row: ListRow, booking: TermBooking) -> bool:
+    return len({text for name, text in (*row.origin.details, *booking.origin.details) if name == "instructor"}) > 1
+
+
+def _keeps_former_accounts(row: ListRow, booking: TermBooking) -> bool:
+    """Return whether an import gave a booking an instructor and accounts, and its row has no readable accounts."""
+    had_both = bool(booking.origin.accounts) and "instructor" in dict(booking.outcome.fit.details)
+    return had_both and not row.request.has_stated_field(ACCOUNTS)

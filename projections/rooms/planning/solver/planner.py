@@ -1,0 +1,305 @@
+"""Plan the rooms of a whole list of sections. The planner changes no state and reads no clock."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import cache, cached_property, partial
+
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.planning.solver.crowded_classes import move_to_named_rooms, seat_crowded_classes
+from projections.rooms.planning.solver.ejection_chains import MOVES_MAX, assign_by_ejection_chains
+from projections.rooms.planning.solver.lower_bound import unassignable_sections, unassigned_lower_bound
+from projections.rooms.planning.solver.partial_assignment import NO_ROOM, Assignment
+from projections.rooms.planning.solver.plan_types import (
+    Cause,
+    FullSlot,
+    Move,
+    Phase,
+    Plan,
+    Progress,
+    Section,
+    Unassigned,
+)
+from projections.rooms.planning.solver.problem_encoding import PlanningProblem
+from projections.rooms.planning.solver.room_upgrades import improve_assignment
+from projections.rooms.planning.solver.search import Search, greedy_assignment
+from projections.rooms.planning.solver.shortages import full_slots
+from projections.rooms.planning.solver.term_rooms import MovableAllocation, TermRooms, movable_allocations
+from projections.rooms.policies.other_times import OtherTime, TeachingHours
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+
+__all__ = ["Cause", "FullSlot", "Move", "OtherTime", "Phase", "Plan", "Progress", "Section", "Unassigned", "plan_rooms"]
+
+_NamedRooms = Mapping[int | tuple[int, str], str]
+
+
+def plan_rooms(
+    state: WriteModel,
+    term: Term,
+    sections: Sequence[Section],
+    *,
+    ignore_order: bool = False,
+    move: bool = False,
+    since: str = "",
+    out_of_time: Callable[[], bool] = lambda: False,
+    progress: Progress = lambda _phase, _assigned_count: None,
+    over_capacity: Collection[tuple[int, str, str]] = (),
+    named_rooms: _NamedRooms | None = None,
+) -> Plan:
+    """Assign rooms to as many of the sections as possible.
+
+    `term` is a term of `state`, or `Term(name, 0, catalog)` if it is not open yet. Every section must have
+    resolved dates (`resolve_dates`) and a meeting within the term.
+    Apply the plan's moves first; the sections with a room can then be sent in any order.
+
+    - By default, every section that would get a room if the list were decided in order on this state gets one, and
+      earlier sections are added first. `ignore_order` lifts that constraint.
+    - With `move`, existing allocations may change rooms so that more sections fit. None of them loses its room.
+      In a running term, only their meetings from the day `since` on move.
+    - `move` also finds larger rooms for classes that lack seats, except for bookings with a headcount and those in
+      `over_capacity` (faculty id, transaction id, room). If moves free one of the `named_rooms`, it goes to its section
+      (by index) or allocation (by faculty id and transaction id).
+    - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
+    """
+    allocations = movable_allocations(state, term, since)
+    reporter = _ProgressReporter(out_of_time, progress)
+    planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
+    assignment, assigned_ignoring_order = planner.search()
+    is_crowded = any(0 < term.catalog.rooms[each.room].seats < each.section.fit.seats for each in allocations)
+    if assignment.problem.homes or (move and is_crowded):
+        assignment = planner.finish_moves(assignment, over_capacity, named_rooms or {})
+    else:
+        has_time = partial(reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
+        improve_assignment(assignment, allocations, has_time)
+    problem = assignment.problem
+    assigned_count = _assigned_count(assignment)
+
+    ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
+    moves = [
+        Move(section.faculty_id, transaction_id, term.catalog.ids[room], destination, section.program_id, section.fit)
+        for (section, transaction_id, room, *_), destination in zip(allocations, ids[len(sections) :], strict=False)
+        if destination is not None and destination != term.catalog.ids[room]
+    ]
+    required_sections = (0 if ignore_order else planner.served_in_order) | sum(
+        1 << section for section in problem.homes
+    )
+    unassigned_bound = unassigned_lower_bound(
+        assignment, required_sections, unassignable_sections(assignment, required_sections)
+    )
+    slots = full_slots(assignment, term.catalog)
+    return Plan(
+        rooms=ids[: len(sections)],
+        moves=moves,
+        upper_bound=assigned_count + assignment.unassigned.bit_count() - unassigned_bound,
+        assigned_in_order=planner.served_in_order.bit_count(),
+        assigned_ignoring_order=max(assigned_ignoring_order, assigned_count),
+        full_slots=slots,
+        unassigned=_explain_unassigned(term, allocations, assignment, slots),
+        timed_out=reporter.timed_out,
+    )
+
+
+class _ProgressReporter:
+    """Reports progress, and remembers whether the time has run out."""
+
+    def __init__(self, out_of_time: Callable[[], bool], progress: Progress) -> None:
+        self._is_out_of_time = out_of_time
+        self._on_progress = progress
+        self._assigned_count = 0
+        self.timed_out = False
+
+    def report(self, phase: Phase, assigned: int) -> None:
+        """Report the most sections that have had a room so far."""
+        self._assigned_count = max(self._assigned_count, assigned)
+        self._on_progress(phase, self._assigned_count)
+
+    def report_and_check_time(self, phase: Phase, assigned: int) -> bool:
+        """Report progress, and return whether there is time left."""
+        self.report(phase, assigned)
+        self.timed_out = self.timed_out or self._is_out_of_time()
+        return not self.timed_out
+
+
+class _Planner:
+    """Runs the searches with and without the constraint of list order."""
+
+    def __init__(
+        self,
+        term: Term,
+        sections: Sequence[Section],
+        movable: Sequence[MovableAllocation],
+        ignore_order: bool,
+        reporter: _ProgressReporter,
+    ) -> None:
+        self._term = term
+        self._sections = sections
+        self._movable_allocations = movable
+        self._ignore_order = ignore_order
+        self._reporter = reporter
+        self._problem = PlanningProblem(TermRooms(term), sections, ())
+        self._rooms_without_plan = self._assign_in_list_order()
+        self.served_in_order = sum(1 << section for section in self._rooms_without_plan)
+        self._list_order = range(len(sections))
+        self._largest_first_order = sorted(
+            self._list_order, key=lambda section: (-sections[section].fit.seats, -self._problem.duration[section])
+        )
+
+    def search(self) -> tuple[Assignment, int]:
+        """Return the best assignment, and the number of sections that get a room if the order is ignored.
+
+        Either search can be the luckier one, so both run in both modes unless the result is already certain. Each mode
+        starts with its own, in case the time runs out.
+        """
+        unordered = greedy_assignment(self._problem)
+        unassigned_bound = unassigned_lower_bound(unordered, 0, 0)
+        ordered_assignment = self._search_in_order() if unassigned_bound and not self._ignore_order else None
+        search = Search(unordered, 0, self._progress_callback(Phase.SEARCH, ignores_order=True))
+        search.maximize_assigned(unassigned_bound)
+        search.assign_by_priority(self._largest_first_order)
+        if (
+            self._ignore_order
+            and unordered.unassigned.bit_count() == unassigned_bound
+            and not self._movable_allocations
+        ):
+            return unordered, _assigned_count(unordered)
+        if ordered_assignment is None:
+            ordered_assignment = self._search_in_order() if unordered.unassigned else unordered
+        if (
+            _assigned_count(unordered) > _assigned_count(ordered_assignment)
+            and not unordered.unassigned & self.served_in_order
+        ):
+            ordered_assignment = Assignment(self._problem, enumerate(unordered.rooms))
+            self._create_ordered_search(ordered_assignment).assign_by_priority(self._list_order)
+        ordered_assignment = self._improve_by_moving(ordered_assignment, ignores_order=False)
+        best_assignment = max(
+            self._improve_by_moving(unordered, ignores_order=True), ordered_assignment, key=_assigned_count
+        )
+        return best_assignment if self._ignore_order else ordered_assignment, _assigned_count(best_assignment)
+
+    def finish_moves(
+        self, assignment: Assignment, over_capacity: Collection[tuple[int, str, str]], named_rooms: _NamedRooms
+    ) -> Assignment:
+        """Improve the rooms and seat crowded classes, until planning again would move nothing. See `plan_rooms`."""
+        problem, ids = self._build_problem_with_moves, self._term.catalog.ids
+        assignment = Assignment(problem, (problem.homes | dict(enumerate(assignment.rooms))).items())
+        pinned = 0
+        names = {index: named_rooms.get(index) for index in self._list_order}
+        for index, (section, transaction_id, room, *_) in enumerate(self._movable_allocations, len(self._sections)):
+            names[index] = named_rooms.get((section.faculty_id, transaction_id))
+            if section.fit.headcount or (section.faculty_id, transaction_id, ids[room]) in over_capacity:
+                pinned |= 1 << index
+        targets = {index: problem.numbers[ids.index(name)] for index, name in names.items() if name and name in ids}
+        order = self._largest_first_order if self._ignore_order else self._list_order
+        has_time = partial(self._reporter.report_and_check_time, Phase.IMPROVE, _assigned_count(assignment))
+        # A long chain that fails is slow, so every class first gets its chance at a short one.
+        has_gained = sum(seat_crowded_classes(assignment, pinned, moves, has_time) for moves in range(1, MOVES_MAX)) > 0
+        while True:
+            if has_gained:  # new sections may fit the vacated rooms
+                assign_by_ejection_chains(assignment, order, lambda _: has_time())
+            improve_assignment(assignment, (), has_time)
+            move_to_named_rooms(assignment, targets)
+            if not (has_gained := seat_crowded_classes(assignment, pinned, MOVES_MAX, has_time)):
+                return assignment
+
+    def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
+        """Return the callback for a search. What the other mode's search assigns is not reported as progress."""
+        is_selected_mode = ignores_order == self._ignore_order
+        return lambda assigned_count: self._reporter.report_and_check_time(
+            phase, assigned_count if is_selected_mode else 0
+        )
+
+    def _assign_in_list_order(self) -> Mapping[int, int]:
+        """Return the room of each section that gets one without a plan. The time limit does not cut this short."""
+        rooms = TermRooms(self._term)
+        rooms_by_section = {}
+        for index, section in enumerate(self._sections):
+            if (position := rooms.best_fit(section)) is not None:
+                rooms.take(section, position)
+                rooms_by_section[index] = self._problem.numbers[position]
+                self._reporter.report(Phase.SEARCH, len(rooms_by_section))
+        return rooms_by_section
+
+    def _search_in_order(self) -> Assignment:
+        """Add as many sections as possible to those that list order serves, preferring earlier ones."""
+        assignment = Assignment(self._problem, self._rooms_without_plan.items())
+        excluded_sections = unassignable_sections(assignment, self.served_in_order)
+        search = self._create_ordered_search(assignment)
+        search.maximize_assigned(
+            unassigned_lower_bound(assignment, self.served_in_order, excluded_sections), excluded_sections
+        )
+        search.assign_by_priority(self._list_order)
+        return assignment
+
+    def _create_ordered_search(self, assignment: Assignment) -> Search:
+        return Search(assignment, self.served_in_order, self._progress_callback(Phase.SEARCH, ignores_order=False))
+
+    def _improve_by_moving(self, assignment: Assignment, *, ignores_order: bool) -> Assignment:
+        """Add further sections by moving existing allocations, if that is allowed and needed."""
+        if not self._movable_allocations or NO_ROOM not in assignment.rooms:
+            return assignment
+        problem = self._build_problem_with_moves
+        extended_assignment = Assignment(problem, (*enumerate(assignment.rooms), *problem.homes.items()))
+        order = self._largest_first_order if ignores_order else self._list_order
+        assign_by_ejection_chains(
+            extended_assignment, order, self._progress_callback(Phase.MOVE, ignores_order=ignores_order)
+        )
+        return extended_assignment
+
+    @cached_property
+    def _build_problem_with_moves(self) -> PlanningProblem:
+        return PlanningProblem(
+            TermRooms(self._term, self._movable_allocations), self._sections, self._movable_allocations
+        )
+
+
+def _assigned_count(assignment: Assignment) -> int:
+    """Count the new sections that have a room."""
+    return len(assignment.rooms) - assignment.rooms.count(NO_ROOM) - len(assignment.problem.homes)
+
+
+def _explain_unassigned(
+    term: Term, allocations: Sequence[MovableAllocation], assignment: Assignment, slots: Sequence[FullSlot]
+) -> Mapping[int, Unassigned]:
+    """Return the cause and other possible times for each section without a room."""
+    if NO_ROOM not in assignment.rooms:
+        return {}
+    problem = assignment.problem
+    rooms = TermRooms(term, allocations if problem.homes else ())
+    for section, room in zip(problem.sections, assignment.rooms, strict=True):
+        if room != NO_ROOM:
+            rooms.take(section, problem.positions[room])
+    bookings = [section.fit for section in (*problem.sections, *(allocation.section for allocation in allocations))]
+    class_hours = TeachingHours.usual(bookings, for_series=True)
+    event_hours = TeachingHours.usual(bookings, for_series=False)
+    competing_sections = {index for slot in slots for index in slot.sections}
+
+    def free_room(section: Section, requirements: Requirements) -> str | None:
+        if len(requested_times(term.calendar, requirements.times).spans) < len(Times.of(requirements.times).spans):
+            return None  # a meeting would never take place
+        shifted_section = section._replace(fit=requirements)
+        position = rooms.best_fit(shifted_section) if rooms.available_rooms(shifted_section) else None
+        return None if position is None else term.catalog.ids[position]
+
+    @cache
+    def other_times(section: Section) -> Sequence[OtherTime]:
+        calendar = week_numbering_calendar(section.fit, term.calendar)
+        teaching_hours = event_hours if is_single_date(section.fit) else class_hours
+        return teaching_hours.other_times(section.fit, partial(free_room, section), calendar, term.rules)
+
+    unassigned = {}
+    for index, section in enumerate(problem.sections):
+        if assignment.rooms[index] != NO_ROOM:
+            continue
+        if not rooms.suitable_rooms(section):
+            unassigned[index] = Unassigned(Cause.NO_SUITABLE_ROOM, ())
+            continue
+        cause = Cause.FULL_SLOT if index in competing_sections else Cause.NO_SINGLE_ROOM
+        anonymous_section = section._replace(program_id=0, fit=section.fit._replace(group=""))
+        unassigned[index] = Unassigned(
+            cause if problem.candidates[index] else Cause.ROOMS_TAKEN, other_times(anonymous_section)
+        )
+    return unassigned

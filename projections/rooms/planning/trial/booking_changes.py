@@ -1,0 +1,341 @@
+"""Dry-run the changed rows of an import: amend, move or replace their bookings. Internal."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from datetime import date
+from itertools import product
+
+from projections.rooms.commands import (
+    DENIED,
+    NOT_ENOUGH_ROOMS,
+    NOT_FREE,
+    Amendment,
+    CorrectPlacements,
+    Result,
+)
+from projections.rooms.decisions.blocking_requests import suitable_rooms
+from projections.rooms.decisions.scratch_occupancy import FreeRooms
+from projections.rooms.directory.format_levels import MOMENTS_LEVEL
+from projections.rooms.domain.catalog import LAB
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import BookingState, effect_between
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
+from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep
+from projections.rooms.planning.term_bookings import SupersededAllocation
+from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.trial.carried_exceptions import exact_correction
+from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.planning.trial.kept_rooms import (
+    NamedRoomMove,
+    change_rooms,
+    move_while_open,
+    return_to_former_rooms,
+)
+from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial
+
+
+class BookingChanges:
+    """Add the steps for changed rows to a preview, and update its `rows` in place."""
+
+    def __init__(
+        self, dry_run: DryRun, term: str, preview: ListPreview, rows: list[PreviewRow], comparison: ListComparison
+    ) -> None:
+        self._dry_run = dry_run
+        self._term = dry_run.term(term)
+        self._preview = preview
+        self._rows = rows
+        self._comparisons = [*comparison.rows, *comparison.remainders]
+        self._handovers = comparison.handovers
+        self._meeting_edits = comparison.meeting_edits
+        self._trial = ReplacementTrial(dry_run, term, rows, preview.first_day, comparison.handovers)
+        self._steps: list[CorrectPlacements | ReplacementStep] = []
+        self._before = {
+            each.transaction_id: dry_run.booking(each.faculty_id, each.transaction_id)
+            for row in preview.changed_rows
+            for each in row.former
+        }
+        # What remains to be done, by the index of its row:
+        self._amendments = dict(comparison.origin_updates)
+        self._moves = dict[int, NamedRoomMove]()
+        self._exchanges = list(comparison.exchanges)
+        self._row_count = len(comparison.rows)
+        self._settled_denials = comparison.settled_denials
+        self._grown: list[Amendment] = []
+        self._displaced: list[int] = []
+        self._refusals: dict[int, Result] = {}
+        for index, row in enumerate(self._comparisons):
+            if row.amendment is not None:
+                self._amendments[index] = row.amendment
+            if row.booking is not None and row.room_amendment is not None:
+                only_from = row.booking.origin.room if row.booking.is_moved_by_hand else ""
+                self._moves[index] = NamedRoomMove(row.booking.request, row.request.room, row.room_amendment, only_from)
+        self._superseded = comparison.awaiting_rooms
+        for index in comparison.awaiting_rooms:
+            self._before[rows[index].wish.transaction_id] = dry_run.booking(*rows[index].wish.key)
+            self._await_named_room(index)
+
+    def apply(self, follows_steps: bool) -> ListPreview:
+        """Amend, replace and move bookings until no further change finds a room. See `ListContext.follows_steps`."""
+        can_reverse = self._dry_run.state.directory.format_level >= MOMENTS_LEVEL
+        while self._amendments or self._exchanges or self._moves or self._grown:
+            step_count = len(self._steps)
+            self._amend()
+            while self._replace(moves_at_once=follows_steps):
+                pass
+            self._change_rooms()
+            if self._exclude_displaced_meetings():
+                self._change_rooms()
+            if not follows_steps:
+                break
+            self._seat_grown_classes()
+            if len(self._steps) == step_count:
+                may_release_first = can_reverse and self._preview.options.releases_missing
+                if not (may_release_first and self._replace(moves_at_once=True, may_release_first=True)):
+                    break
+        for index in self._displaced:
+            self._return_to_former_rooms(index)
+            if index in self._moves:
+                self._steps += move_while_open(self._dry_run, self._term, self._moves[index])
+        self._record_cancelled_dates()
+        self._mark_unfinished_rows()
+        self._refuse_failed_handovers()
+        for index, key in self._settled_denials.items():
+            if self._rows[index].is_amended:
+                self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
+        self._add_effects()
+        return _with_steps(self._preview, self._steps)
+
+    def awaited_rooms(self) -> dict[tuple[int, str], str]:
+        """Return the named rooms that `apply` found taken, by booking, except those that it reported as conflicts."""
+        return {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
+
+    def _by_sender(self, indexes: Iterable[int]) -> Iterable[list[int]]:
+        """Group the rows that one correction may change."""
+        groups = defaultdict[int | None, list[int]](list)
+        for index in indexes:
+            groups[self._rows[index].wish.faculty_id if self._preview.options.by_faculty else None].append(index)
+        return groups.values()
+
+    def _amend(self) -> None:
+        for indexes in self._by_sender(self._amendments):
+            batch = []
+            for index in indexes:
+                amendment, booking = self._amendments[index], self._comparisons[index].booking
+                assert booking is not None
+                requirements = booking.outcome.fit._replace(**amendment.values)
+                batch.append(RowAmendment(amendment, booking.request.program, requirements))
+            result = amend_in_batches(
+                batch, lambda each: self._dry_run.correct(self._term.name, amendments=tuple(each))
+            )
+            self._steps += [NO_CORRECTION._replace(amendments=tuple(each)) for each in result.batches]
+            for index in indexes:
+                if refusal := result.refused.get(self._amendments[index]):
+                    self._refusals[index] = refusal
+                elif (amendment := self._amendments.pop(index)).seats:
+                    self._grown.append(Amendment(*amendment[:2], seats=amendment.seats))
+
+    def _seat_grown_classes(self) -> None:
+        """Repeat each new enrollment that found no larger room, if a later step has freed one."""
+        catalog = self._term.catalog
+        remaining = date_scope(self._term.calendar, self._dry_run.since).times
+        grown, self._grown, free_rooms = self._grown, [], FreeRooms(self._term)
+        for amendment in grown:
+            booking = self._dry_run.booking(*amendment[:2])
+            fit, times = booking.requirements, booking.meetings & remaining
+            if room := next((room for room in booking.rooms_during(times) if 0 < room.seats < fit.seats), None):
+                larger = suitable_rooms(catalog, booking.faculty_id, fit, is_lab=room.kind == LAB)
+                if not larger & free_rooms.free_during(times, fit.times):
+                    self._grown.append(amendment)
+                elif self._dry_run.correct(self._term.name, amendments=(amendment,)) is None:
+                    self._steps.append(NO_CORRECTION._replace(amendments=(amendment,)))
+
+    def _replace(self, *, moves_at_once: bool, may_release_first: bool = False) -> bool:
+        """Try the remaining replacements, and return whether any succeeded."""
+        rows, exchanges, self._exchanges = self._rows, self._exchanges, []
+        for exchange in exchanges:
+            # A part that replaces only denied requests has no room to lose. It is planned with the new rows.
+            indexes = [index for index in exchange.indexes if rows[index].replaced_allocations]
+            # An interruption after the release would lose the edits by hand.
+            step = self._trial.run(indexes, may_release_first=may_release_first and not exchange.is_edited)
+            if step is None:
+                self._exchanges.append(exchange)
+                continue
+            if indexes:
+                self._steps.append(step)
+            elif exchange.indexes[0] >= self._row_count:  # no later step sends the remainder of a denied class
+                row = rows[exchange.indexes[0]]
+                result = self._dry_run.reserve(row.wish, None, self._term.name)
+                self._steps.append(ReplacementStep([row._replace(result=result)], ()))
+            for index in sorted(indexes, key=lambda index: -(rows[index].wish.fit or ANY).seats):
+                if rows[index].original is None and self._follows_named_room(index):
+                    self._await_named_room(index)
+                if not rows[index].is_amended:
+                    rows[index] = rows[index]._replace(seq=0)  # its result must be fetched after a move
+                    self._displaced.append(index)
+                    if moves_at_once:  # before a later replacement takes the room
+                        self._return_to_former_rooms(index)
+        return len(self._exchanges) < len(exchanges)
+
+    def _follows_named_room(self, index: int) -> bool:
+        """Return False if a replaced booking had another room than its row names, for a reason that still holds."""
+        request, comparison = self._rows[index].wish, self._comparisons[index]
+        fields = {change.field for change in comparison.changes}
+        is_placed = not all(each.may_return_to_named_room for each in comparison.former)
+        return request.keeps_room and not (is_placed and FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES)))
+
+    def _await_named_room(self, index: int) -> None:
+        row = self._rows[index]
+        self._moves[index] = NamedRoomMove(row.request, row.wish.room, Amendment(*row.wish.key))
+
+    def _return_to_former_rooms(self, index: int) -> None:
+        row = self._rows[index]
+        rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS)}
+        if not (row.wish.room in rooms and self._follows_named_room(index)):
+            former = [self._before[each.transaction_id] for each in row.replaced_allocations]
+            self._steps += return_to_former_rooms(self._dry_run, self._term, row, former)
+
+    def _change_rooms(self) -> None:
+        # A row's new room may be free only at its new times.
+        for indexes in self._by_sender(index for index in self._moves if index not in self._amendments):
+            changes = change_rooms(self._dry_run, self._term, {index: self._moves[index] for index in indexes})
+            self._steps += changes.corrections
+            for index in changes.moved:
+                row = self._rows[index]
+                move = self._moves.pop(index)
+                booking = self._comparisons[index].booking
+                if booking is not None and not row.is_amended:  # only now does the row count as changed
+                    former = self._superseded[index]
+                    self._rows[index] = row._replace(
+                        former=(former, *row.former),
+                        changes=[FieldChange(ROOM, former.rooms, (move.room,))],
+                        is_amended=True,
+                        is_known=False,
+                        has_other_features=False,
+                        seq=0,
+                    )
+
+    def _exclude_displaced_meetings(self) -> bool:
+        """Let blocked moves omit the meetings that a closure displaced, and return whether there are such moves.
+
+        The new room may be closed on the same days, as when a whole building closes.
+        """
+        limited = {}
+        for index, move in self._moves.items():
+            booking = self._comparisons[index].booking
+            if booking is not None and booking.is_displaced and index not in self._amendments:
+                limited[index] = move._replace(only_from=booking.origin.room)
+        self._moves |= limited
+        return bool(limited)
+
+    def _record_cancelled_dates(self) -> None:
+        for index, edits in self._meeting_edits.items():
+            key = self._rows[index].wish.key
+            current = self._dry_run.booking(*key).requirements
+            origin = Origin.from_stored(current.origin)
+            if index in self._amendments or origin is None:
+                continue
+            recorded = edits.with_cancelled_dates(current, edits.meetings_of(origin.times))
+            correction = exact_correction(Amendment(*key), current, recorded)
+            if recorded != current and self._dry_run.apply(self._term.name, correction) is None:
+                self._steps.append(correction)
+
+    def _refuse_failed_handovers(self) -> None:
+        """Do not request a moved meeting that its class still has, because the class's own change was refused."""
+        rows = self._rows
+        for index, holders in self._handovers.items():
+            is_new = rows[index].original is None and not rows[index].former
+            if is_new and any(rows[holder].is_refused for holder in holders.values()):
+                rows[index] = _mark_refused(rows[index], Result("", DENIED, NOT_ENOUGH_ROOMS, OTHER_PART_REFUSED))
+
+    def _mark_unfinished_rows(self) -> None:
+        rows = self._rows
+        for index in self._amendments:
+            if rows[index].is_amended:
+                rows[index] = _mark_refused(rows[index], self._refusals[index])
+        for index in (index for exchange in self._exchanges for index in exchange.indexes):
+            row = rows[index]
+            if row.original is None:
+                refusal = self._trial.refusals.get(index) or Result("", DENIED, NOT_ENOUGH_ROOMS, OTHER_PART_REFUSED)
+                rows[index] = _mark_refused(row, refusal)
+            else:  # an interrupted import has booked it already
+                rows[index] = row._replace(former=[each for each in row.former if each not in row.replaced_allocations])
+        for index in self._moves:
+            comparison = self._comparisons[index]
+            if comparison.booking and comparison.room_amendment and not rows[index].is_refused:
+                rows[index] = rows[index]._replace(conflict=Conflict.ROOM_UNAVAILABLE)
+                if comparison.amendment is None:  # nothing is left to send
+                    rows[index] = rows[index]._replace(
+                        is_amended=False, is_known=True, seq=comparison.booking.outcome.seq
+                    )
+
+    def _add_effects(self) -> None:
+        """Set what happens to each changed row's meetings, except those that only pass between its section's parts."""
+        rows, first_day = self._rows, self._preview.first_day
+        indexes = [
+            index
+            for index, row in enumerate(rows)
+            if row.former and not row.is_refused and (row.is_amended or row.replaced_allocations)
+        ]
+        after = {index: self._dry_run.booking(*rows[index].wish.key) for index in indexes} if self._steps else {}
+        parts = defaultdict[tuple[str, str], list[BookingState]](list)
+        for index, new in after.items():
+            for allocation, name in product(rows[index].former, rows[index].wish.names):
+                parts[allocation.transaction_id, name].append(new)
+        for index, new in after.items():
+            row, effects = rows[index], []
+            former = [self._before[allocation.transaction_id] for allocation in row.former]
+            for old in former:
+                if (old.requirements.times, old.placements) == (new.requirements.times, new.placements):
+                    continue
+                if not row.replaced_allocations:
+                    effects.append(effect_between(old, new))
+                    continue
+                successors = (part for name in row.wish.names for part in parts[old.transaction_id, name])
+                passed_on = union(part.meetings for part in successors) - new.meetings
+                taken_over = union(each.meetings for each in former) - old.meetings
+                effects.append(
+                    effect_between(
+                        _without_past_meetings(old, first_day, passed_on),
+                        _without_past_meetings(new, first_day, taken_over),
+                    )
+                )
+            rows[index] = row._replace(effects=tuple(effects))
+
+
+def _with_steps(preview: ListPreview, steps: Sequence[CorrectPlacements | ReplacementStep]) -> ListPreview:
+    """Return the preview with these steps, also sorted by kind for senders that do not follow `steps`."""
+    amendments, room_changes = [], []
+    replacements: list[tuple[int, Sequence[SupersededAllocation]]] = []
+    indexes = {row.wish.key: index for index, row in enumerate(preview.rows if steps else ())}
+    for step in steps:
+        if isinstance(step, ReplacementStep):
+            *others, last = (indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes)
+            replacements += [*((index, []) for index in others), (last, step.former)]
+        elif step.changes or step.exact:
+            room_changes.append(step)
+        elif step.amendments:
+            amendments.append(list(step.amendments))
+    return preview._replace(
+        steps=steps, amendments=amendments, replacements=replacements, room_changes=tuple(room_changes)
+    )
+
+
+def _without_past_meetings(booking: BookingState, first_day: date | None, others: Times) -> BookingState:
+    """Leave out the past meetings, which a replaced booking keeps, and `others`."""
+    if first_day is None or booking.calendar is None:
+        return booking._replace(released=others)
+    return booking._replace(released=others | (ALWAYS - booking.calendar.days(first_day)))
+
+
+def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:
+    """Return a row whose change is refused. A lack of rooms is reported as a denial, as for a new request."""
+    if refusal.code == NOT_FREE:
+        refusal = refusal._replace(status=DENIED, code=NOT_ENOUGH_ROOMS)
+    result = refusal._replace(transaction_id=row.wish.transaction_id)
+    return row._replace(result=result, is_amended=False, is_refused=True)

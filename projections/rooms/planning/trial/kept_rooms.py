@@ -1,0 +1,164 @@
+"""Give sections the rooms that their rows name. Internal."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from projections.rooms.commands import Amendment, Change, CorrectPlacements, Result
+from projections.rooms.decisions.scratch_occupancy import FreeRooms
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import BookingState
+from projections.rooms.domain.periods import ALWAYS
+from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.row_changes import ROOMS
+from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
+from projections.rooms.policies.planned import planned_room
+from projections.rooms.state.term import Term
+
+
+class NamedRoomMove(NamedTuple):
+    """The room that a booking is to get. `amendment` records it in the origin, or has only the booking's key.
+
+    If the booking has `only_from`, it keeps its other rooms, to which some meetings were moved by hand.
+    """
+
+    request: ImportedRequest
+    room: str
+    amendment: Amendment
+    only_from: str = ""
+
+
+class RoomChanges(NamedTuple):
+    """The corrections that move bookings, and the indexes of the rows that they concern."""
+
+    corrections: Sequence[CorrectPlacements]
+    moved: Sequence[int]
+
+
+def is_suitable(room: str, request: ImportedRequest, term: Term, *, must_be_free: bool = False) -> bool:
+    """Return whether a request for one room may have this one."""
+    requirements, catalog = request.fit or ANY, term.catalog
+    rooms = term.free_at(requirements.times) if must_be_free else catalog.every
+    rooms &= catalog.rooms_open_to(request.faculty_id)
+    return planned_room(catalog, rooms, request.classrooms, request.labs, requirements, room) is not None
+
+
+def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]) -> RoomChanges:
+    """Move bookings to the rooms that their rows name. They move together, so that sections can swap their rooms.
+
+    The same correction records the room in the origin, so a move that fails is tried again by the next import.
+    """
+    rows = dict[int, RowAmendment]()
+    changes = dict[Amendment, list[Change]]()
+    for index, (request, room, amendment, only_from) in moves.items():
+        booking = dry_run.booking(*request.key)
+        remaining = booking.meetings & date_scope(term.calendar, dry_run.since).times
+        rooms = [each.id for each in booking.rooms_during(remaining)]
+        rooms = [only_from] if only_from in rooms else rooms
+        changes[amendment] = [Change(*request.key, old, room) for old in rooms if old != room]
+        if request.is_spread:  # the named room seats everyone, so it replaces all the others
+            replaced = [] if room in rooms else changes[amendment][:1]
+            changes[amendment] = [each if each in replaced else each._replace(to="") for each in changes[amendment]]
+        if (changes[amendment] or amendment.origin) and is_suitable(
+            room, request._replace(fit=booking.requirements).as_listed(), term
+        ):
+            rows[index] = RowAmendment(amendment, request.program, booking.requirements)
+
+    # One blocked move would make the servers refuse all. Its section stays, which may block further ones.
+    while blocked := _find_blocked_rows(dry_run, term, {index: changes[row.amendment] for index, row in rows.items()}):
+        rows = {index: row for index, row in rows.items() if index not in blocked}
+
+    def build_correction(batch: Sequence[Amendment]) -> CorrectPlacements:
+        own_changes = tuple(change for amendment in batch for change in changes[amendment])
+        amendments = tuple(amendment for amendment in batch if amendment.origin)
+        return NO_CORRECTION._replace(changes=own_changes, amendments=amendments, exact=bool(amendments))
+
+    def apply(batch: Sequence[Amendment]) -> Result | None:
+        return dry_run.apply(term.name, build_correction(batch))
+
+    result = amend_in_batches(list(rows.values()), apply)
+    moved = [index for index, row in rows.items() if row.amendment not in result.refused]
+    return RoomChanges([build_correction(batch) for batch in result.batches], moved)
+
+
+def return_to_former_rooms(
+    dry_run: DryRun, term: Term, row: PreviewRow, former: Sequence[BookingState]
+) -> list[CorrectPlacements]:
+    """Move a new booking to the room of one that it replaced, if that is free. Return the corrections."""
+    request = row.wish
+    new = dry_run.booking(*row.wish.key)
+    if sum(request.room_counts) != 1 or not new.requirements.hours or any(each.field == ROOMS for each in row.changes):
+        return []
+    if request.is_spread and len(new.placements) > 1:
+        return []
+    for old in former:
+        targets = old.rooms_during(new.meetings & old.meetings)
+        # Meetings that had different rooms keep them. Otherwise new meetings follow the others.
+        targets = dict.fromkeys(targets, ALWAYS) if len(targets) == 1 else targets
+        if targets.keys() == new.rooms_during(new.meetings).keys():
+            break
+        corrections = []
+        for target, times in targets.items():
+            for room, common_times in new.rooms_during(times).items():
+                if room != target and is_suitable(target.id, request._replace(fit=new.requirements).as_listed(), term):
+                    at = whole_meetings(new.requirements.times, common_times).periods() if len(targets) > 1 else None
+                    corrections.append(
+                        NO_CORRECTION._replace(changes=(Change(*request.key, room.id, target.id),), at=at)
+                    )
+        if applied := [correction for correction in corrections if dry_run.apply(term.name, correction) is None]:
+            return applied
+    return []
+
+
+def move_while_open(dry_run: DryRun, term: Term, move: NamedRoomMove) -> list[CorrectPlacements]:
+    """Move a booking to its named room, except for the meetings during that room's closures. Return the corrections."""
+    booking = dry_run.booking(*move.request.key)
+    request = move.request._replace(fit=booking.requirements)
+    if request.is_spread or not is_suitable(move.room, request.as_listed(), term):
+        return []
+    closed = term.closures.get(term.catalog.ids.index(move.room))
+    if not closed:
+        return []
+    hours = booking.requirements.times
+    coming = booking.meetings & date_scope(term.calendar, dry_run.since).times
+    corrections = []
+    for room, times in booking.rooms_during(coming - whole_meetings(hours, closed)).items():
+        change = Change(*request.key, room.id, move.room)
+        correction = NO_CORRECTION._replace(changes=(change,), at=whole_meetings(hours, times).periods())
+        if room.id != move.room and dry_run.apply(term.name, correction) is None:
+            corrections.append(correction)
+    return corrections
+
+
+def _find_blocked_rows(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:
+    """Return the rows whose new rooms are taken even if all these rows leave their old ones."""
+    free_rooms = FreeRooms(term)
+    remaining_times = date_scope(term.calendar, dry_run.since).times
+    catalog, moves = term.catalog, []
+    for index, row_changes in changes.items():
+        if not (row_changes and row_changes[0].to):
+            continue
+        key = row_changes[0].faculty_id, request_id_of(row_changes[0].transaction_id)
+        new_room = catalog.bits[catalog.ids.index(row_changes[0].to or "")]
+        requirements, placements = dry_run.state.placements(key)
+        free_rooms.vacate(dry_run.state, key)
+        for room, times, _ in placements:
+            if any(change.to and change.room == catalog.ids[room] for change in row_changes):
+                moves.append((index, new_room, times & remaining_times, requirements.times))
+            else:
+                free_rooms.take_during(catalog.bits[room], times, requirements.times)
+    # A row that cannot move anyway must not win a room against another.
+    if blocked := {index for index, rooms, times, hours in moves if rooms & ~free_rooms.free_during(times, hours)}:
+        return blocked
+    for index, rooms, times, hours in moves:
+        if rooms & ~free_rooms.free_during(times, hours):
+            blocked.add(index)
+        else:
+            free_rooms.take_during(rooms, times, hours)
+    return blocked

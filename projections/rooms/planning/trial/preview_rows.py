@@ -1,0 +1,231 @@
+"""Turn the comparison of each row into the request that a preview decides."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from datetime import date
+from typing import Final
+
+from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.limits import LABELS_ASKED_MAX
+from projections.rooms.domain.name_matching import normalize_name
+from projections.rooms.domain.origin import Origin, stated_times
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.planning.import_ids import derive_next_id
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.list_comparison import ListComparison, RowComparison
+from projections.rooms.planning.matching.meeting_edits import booked_meetings, listed_meetings
+from projections.rooms.planning.matching.row_changes import FACULTY, FieldChange
+from projections.rooms.planning.preview_results import PreviewRow, UnlistedMember, UnpairedBooking
+from projections.rooms.planning.row_dates import limit_row_from_today
+from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
+from projections.rooms.planning.trial.dry_run import DryRun
+from projections.rooms.policies.best_fit import catalog_index
+from projections.rooms.state.outcomes import CONFIRMED
+from projections.rooms.state.term import Term
+
+_NO_RESULT: Final = Result("", "")
+
+
+class RowPreparer:
+    """Build a `PreviewRow` without a result for each row.
+
+    `retried` gets, by index, the stored row of each request that is tried again although its row is unchanged.
+    """
+
+    def __init__(self, dry_run: DryRun, term: Term, options: ImportOptions, history: ImportHistory) -> None:
+        self._dry_run = dry_run
+        self._term = term
+        self._options = options
+        self._withdrawn_seqs = history.withdrawn
+        self._rooms_by_label = catalog_index(term.catalog).labelled
+        self.retried: dict[int, PreviewRow] = {}
+
+    def prepare(self, index: int, comparison: RowComparison) -> PreviewRow:
+        if comparison.changes:
+            comparison = comparison._replace(changes=list(map(self._with_faculty_names, comparison.changes)))
+        request, booking = comparison.request, comparison.booking
+        if booking is not None:
+            return self._row_for_booking(comparison, booking)
+        self._dry_run.program_id(request.faculty_id, request.program)
+        keeps_kind = self._options.replaces is not False and any(each.is_active for each in comparison.former)
+        if request.is_spread or (self._options.spread and not keeps_kind):
+            request = request._replace(is_spread=request.can_be_spread)
+        row = PreviewRow(
+            request,
+            _NO_RESULT,
+            False,
+            0,
+            self._dry_run.names[request.faculty_id].similar_names(request.program),
+            former=self._superseded_allocations(comparison.former),
+            changes=comparison.changes,
+            conflict=comparison.conflict,
+            hand_bookings=self._superseded_allocations(comparison.hand_bookings),
+            other_lists=self._superseded_allocations(comparison.other_lists),
+        )
+        if comparison.conflict is not None:
+            return row._replace(result=Result(request.transaction_id, DENIED, CONFLICT), is_refused=True)
+        if not (request.fit or ANY).hours:
+            return self._prepare_untimed_row(index, row)
+        if comparison.retries is not None:
+            stored_row = self._row_for_booking(comparison, comparison.retries)
+            is_newly_spread = request.is_spread and not comparison.retries.request.is_spread
+            if not self._should_retry(index, stored_row, is_newly_spread):
+                return stored_row
+        return self._as_new_request(row, comparison.first_day)
+
+    def _with_faculty_names(self, change: FieldChange) -> FieldChange:
+        if change.field != FACULTY:
+            return change
+        names = self._dry_run.faculties
+        return change._replace(before=names.get(change.before, change.before), after=names[change.after])
+
+    def describe_unpaired(self, booking: TermBooking) -> UnpairedBooking:
+        request = booking.request
+        rooms = booking.rooms(self._term, self._options.since)
+        return UnpairedBooking(
+            request.transaction_id,
+            request.faculty_id,
+            request.program,
+            booking.outcome.fit,
+            rooms,
+            not booking.is_active,
+        )
+
+    def describe_missing_members(
+        self, comparison: ListComparison, rows: Sequence[PreviewRow]
+    ) -> Iterator[UnlistedMember]:
+        """Call this once the replacements have been tried."""
+        replaced = set[int]()
+        for row in (rows[index] for exchange in comparison.exchanges for index in exchange.indexes):
+            origin = None if row.is_refused else Origin.from_stored((row.request.fit or ANY).origin)
+            replaced.update(origin.replaces if origin else ())
+        for booking, members in comparison.missing_members.items():
+            sizes = dict(zip(booking.names, (seats for _, seats in booking.origin.members), strict=False))
+            whole = self.describe_unpaired(booking)
+            for faculty_id, name in members:
+                own = whole._replace(fit=whole.fit._replace(seats=sizes.get(name, 0)))
+                yield UnlistedMember(faculty_id, name, own, booking.outcome.seq in replaced)
+
+    def _superseded_allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
+        return tuple([booking.as_superseded(self._term, self._options.since) for booking in bookings])
+
+    def _should_retry(self, index: int, stored_row: PreviewRow, is_newly_spread: bool = False) -> bool:
+        """Decide whether to try a request without rooms again. One that no room could satisfy always is."""
+        if self._options.again or is_newly_spread or stored_row.result.status == INVALID:
+            self.retried[index] = stored_row
+        return index in self.retried
+
+    def _row_for_booking(self, comparison: RowComparison, booking: TermBooking) -> PreviewRow:
+        """Return a row that an existing request serves."""
+        row, outcome = comparison.request, booking.outcome
+        original = booking.request._replace(line=row.line)
+        if row.key != original.key:
+            row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
+        is_amended = comparison.amendment is not None or comparison.room_amendment is not None
+        # The outcome of a spread booking has its headcount as seats, unlike the one that the servers answer from.
+        result = self._dry_run.stored_result(original, None if original.is_spread else outcome)
+        has_other_room = not row.keeps_room and bool(row.room) and booking.origin.room not in ("", row.room)
+        return PreviewRow(
+            _with_dates(row, row.fit, self._term.calendar),
+            result,
+            not is_amended,
+            0,
+            (),
+            former=self._superseded_allocations(comparison.former),
+            is_released=booking.is_released and not self._is_finished_part(row, booking),
+            original=original,
+            is_amended=is_amended,
+            has_other_features=self._has_other_features(row, booking),
+            seq=0 if is_amended else outcome.seq,
+            changes=comparison.changes,
+            conflict=comparison.conflict,
+            corrections=comparison.corrections,
+            postponed=comparison.postponed,
+            has_other_room=has_other_room and booking.is_active,
+        )
+
+    def _is_finished_part(self, row: ImportedRequest, booking: TermBooking) -> bool:
+        """Return whether a row's meetings took place in a booking before an import released it."""
+        calendar = self._term.calendar
+        if calendar is None or booking.outcome.seq not in self._withdrawn_seqs:
+            return False
+        past_days = {meeting.day for meeting in calendar.occurrences(booking.past_times(self._term))}
+        meetings = listed_meetings(stated_times(row.fit or ANY), calendar)
+        booked_days = {meeting.day for meeting in booked_meetings(booking.outcome.hours, calendar)}
+        own_days = booked_days.intersection(meeting.day for meeting in meetings)
+        return bool(own_days) and own_days <= past_days
+
+    def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
+        requirements, current = row.fit or ANY, booking.outcome.fit
+        has_same_features = requirements.needs == current.needs and requirements.wishes == current.wishes
+        if has_same_features or not booking.is_active or requirements.also != current.also:
+            return False
+        room_mask = sum(1 << room for room in booking.outcome.positions)
+        applied = (*current.wishes, row.room) if booking.origin.room else current.wishes
+        preferences = (normalize_name(label) for label in requirements.wishes if label not in applied)
+        can_amend_needs = self._dry_run.state.directory.is_active
+        has_other_needs = (
+            not can_amend_needs and row.has_stated_field("needs") and set(requirements.needs) != set(current.needs)
+        )
+        return has_other_needs or any(room_mask & ~self._rooms_by_label.get(label, room_mask) for label in preferences)
+
+    def _prepare_untimed_row(self, index: int, row: PreviewRow) -> PreviewRow:
+        """Return a row without meeting times. It was sent before if its id, or one derived from it, is known."""
+        request, latest = row.wish, None
+        while (outcome := self._dry_run.outcome(request)) is not None:
+            latest = row._replace(
+                wish=request,
+                result=self._dry_run.stored_result(request, outcome),
+                is_known=True,
+                is_released=bool(outcome.released_seq),
+                seq=outcome.seq,
+            )
+            if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn_seqs:
+                return latest
+            if outcome.seq in self._withdrawn_seqs:
+                latest = None
+            request = request._replace(transaction_id=derive_next_id(request.transaction_id))
+        if self._dry_run.is_held(request) or latest is None or self._should_retry(index, latest):
+            return row._replace(wish=request, is_known=self._dry_run.is_held(request))
+        return latest
+
+    def _as_new_request(self, row: PreviewRow, first_day: date | None) -> PreviewRow:
+        """Give a section an unused id and the meetings that the primary will book, and drop unknown preferences."""
+        request = self._dry_run.with_unused_id(row.wish)
+        calendar = self._term.calendar
+        since = self._dry_run.since
+        requirements = request.fit or ANY
+        missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
+        if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
+            preferences = [label for label in requirements.wishes if label not in missing_labels]
+            requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))
+        if row.former and self._options.replaces is not False:
+            requirements = limit_row_from_today(requirements, calendar, since)
+        elif first_day is not None:
+            requirements = limit_row_from_today(requirements, calendar, str(first_day))
+            if str(first_day) > self._options.since and not (requirements.weeks or requirements.first):
+                requirements = requirements._replace(first=str(first_day))  # it would begin today by default
+        if self._options.is_past_locked:
+            requirements = limit_row_from_today(requirements, calendar, since)
+        if date_scope(calendar, since).is_default:
+            requirements = requirements._replace(since=since)
+        request = _with_dates(request, requirements, calendar)
+        return row._replace(wish=request, is_known=self._dry_run.is_held(request), gone=missing_labels)
+
+
+def _with_dates(
+    request: ImportedRequest, requirements: Requirements | None, calendar: TermCalendar | None
+) -> ImportedRequest:
+    """Return a request with these requirements, and with the schedule that their dates mean."""
+    if requirements and (
+        requirements.weeks or requirements.since or requirements.first or requirements.last or requirements.dates
+    ):
+        with suppress(InvalidDates):  # the request's result reports them
+            requirements = resolve_dates(requirements, calendar)
+    return request if requirements is request.fit else request._replace(fit=requirements)

@@ -1,0 +1,56 @@
+"""Internal: find the instructors whom an import puts in two classes at once."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from projections.rooms.domain.clashes import TaughtClass, find_clashes
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import display_name
+from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow
+from projections.rooms.planning.term_bookings import ImportHistory, Outcomes
+from projections.rooms.planning.trial.dry_run import DryRun
+from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
+from projections.rooms.state.term import Term, TransactionKey
+
+
+def add_clashes(
+    dry_run: DryRun, term: Term, preview: ListPreview, rows: list[PreviewRow], before: Outcomes, history: ImportHistory
+) -> None:
+    """Set `clashes` in the rows, once the dry run has decided them all. `before` are the term's earlier outcomes."""
+    state, sent = dry_run.state, {}
+    for index, row in enumerate(rows):
+        if (row.former or not row.seq) and (outcome := dry_run.outcome(row.wish)):
+            sent[row.wish.key] = index, outcome
+    if not any(outcome.fit.instructors for _, outcome in sent.values()):
+        return
+
+    def build(term: Term, key: TransactionKey, outcome: TransactionOutcome) -> TaughtClass:
+        fit, program = outcome.fit, state.programs[key[0], outcome.program_id]
+        name = " / ".join((display_name(program, fit), *fit.also))
+        owner = "" if fit.accounts else state.owner_of(key)
+        return TaughtClass(term.name, (key[0], transaction_id_of(key[1])), name, fit, term.calendar, owner)
+
+    classes = {}  # by the event that confirmed or denied them
+    for each in (term, *term.neighbors):
+        for key, outcome in before if each is term else state.outcomes_in(each):
+            is_booked = outcome.ending == CONFIRMED and not outcome.released_seq
+            if is_booked or outcome.seq in (history.open_denials or ()):
+                classes[outcome.seq] = build(each, key, outcome)
+    denials = {classes[seq].name: classes[seq] for seq in history.open_denials or () if seq in classes}
+    changes, replaced = [], {(each.faculty_id, each.transaction_id) for each in preview.withdrawn_bookings}
+    for (faculty_id, transaction_id), (index, outcome) in sent.items():
+        origin = Origin.from_stored(outcome.fit.origin)
+        former = [classes[seq] for seq in (outcome.seq, *(origin.replaces if origin else ())) if seq in classes]
+        if outcome.fit.also:  # a cross-listed class takes the place of its denied sections
+            former += [denials[name] for name in rows[index].wish.names if name in denials]
+        changes.append((build(term, (faculty_id, request_id_of(transaction_id)), outcome), former))
+        replaced.update(old.key for old in former)
+    by_account = defaultdict[str, list[TaughtClass]](list)
+    for taught in (*(old for old in classes.values() if old.key not in replaced), *(new for new, _ in changes)):
+        for account in taught.accounts:
+            by_account[account].append(taught)
+    for clash in find_clashes(changes, by_account.__getitem__, dry_run.now.day):
+        index, _ = sent[clash.key]
+        rows[index] = rows[index]._replace(clashes=(*rows[index].clashes, clash))
