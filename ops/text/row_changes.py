@@ -15,7 +15,7 @@ from ops.text.refusals import ENGLISH, translate_refusal
 from ops.text.requests import room_counts_in_words
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.matching.row_changes import DETAILS, NEEDS, ROOMS, SECTIONS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import PreviewRow
@@ -109,7 +109,7 @@ def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned 
         return translate(f"plan.causes.{shortage.cause}")
     if translate.language == ENGLISH and result.reason:
         return str(result.reason)
-    requirements = row.wish.fit or ANY
+    requirements = row.wish.requirements
     if not requirements.hours:
         return translate("imports.reasons.none_left")
     return translate("imports.reasons.none_free", count=requirements.seats)
@@ -118,8 +118,8 @@ def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned 
 def cross_listing_in_words(group: CrossListing, translate: Translations) -> str:
     """Name cross-listed sections, with their enrollments and that of their combined request."""
     names = " + ".join(
-        f"{section_name(member.program, member.fit)} ({(member.fit or ANY).seats})" for member in group.members
+        f"{section_name(member.program, member.fit)} ({member.requirements.seats})" for member in group.members
     )
-    seats = (group.request.fit or ANY).seats
-    is_capped = seats < sum((member.fit or ANY).seats for member in group.members)
+    seats = group.request.requirements.seats
+    is_capped = seats < sum(member.requirements.seats for member in group.members)
     return translate("cross_listed.capped" if is_capped else "cross_listed.one", names=names, count=seats)

@@ -15,7 +15,7 @@ from ops.lists.requests import read_requests
 from projections.rooms.commands import Amendment, Change
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_rules import EVERYONE, TermRules
 
 WEEKS: Final = 16
@@ -87,7 +87,7 @@ class InventedTerm:
         planned = list(_plan_sections())
         imported = read_requests(_format_course_list(planned).encode(), name, faculty_names, cross_listing=False)
         self.sections = [
-            section._replace(transaction_id=request.transaction_id, requirements=request.fit or ANY)
+            section._replace(transaction_id=request.transaction_id, requirements=request.requirements)
             for section, request in zip(planned, imported.requests, strict=True)
         ]
 

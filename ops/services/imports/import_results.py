@@ -247,7 +247,7 @@ class ImportReport:
                 key = "imports.room_is_lab"
             elif row.is_room_unsuitable:
                 key = "imports.room_too_small" if row.small_room_seats else "imports.room_unsuitable"
-            students = (request.fit or ANY).seats
+            students = request.requirements.seats
             problems.insert(0, self._translate(key, room=request.room, students=students, seats=row.small_room_seats))
         return "; ".join(problems)
 
@@ -268,7 +268,7 @@ class ImportReport:
 
     @property
     def _may_change_bookings(self) -> bool:
-        return self._preview is not None and self._preview.options.replaces is not False
+        return self._preview is not None and self._preview.options.changes_bookings
 
     def _current_result(self, row: PreviewRow) -> Result | Res | None:
         if self._submission is None:

@@ -8,7 +8,6 @@ from typing import NamedTuple
 from nodes.rooms.wire.schema import Res
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED, Result
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions
 from projections.rooms.policies.base import PLANNED
@@ -46,7 +45,7 @@ def find_mismatch_cause(history: RequestHistory, mismatch: PreviewMismatch) -> M
         return MismatchCause("refused", detail=actual_result.reason or actual_result.status)
     if not (bookings := history.bookings_with_id(request.transaction_id, request.faculty_id)):
         return MismatchCause("changed")
-    seq, term, requirements = bookings[0].number, bookings[0].term, request.fit or ANY
+    seq, term, requirements = bookings[0].number, bookings[0].term, request.requirements
     catalog = term.catalog_at(seq)
     closed_rooms = term.closed_rooms_during(seq - 1, requirements.times)
     for room_id in (*previewed_result.classrooms, *previewed_result.labs, *previewed_result.mobile):

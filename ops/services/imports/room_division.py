@@ -16,7 +16,7 @@ from projections.rooms.domain.meeting_times import restrict_to_weeks
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RequestHistory
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -63,7 +63,7 @@ def find_room_division(rows: Sequence[RowPlace]) -> RoomsByLine:
 
 def should_divide(request: ImportedRequest, division: RoomsByLine, booked_sections: BookedSections) -> bool:
     """Return whether to divide a request, given the term's bookings."""
-    requirements = request.fit or ANY
+    requirements = request.requirements
     listed = Origin(requirements, members=request.members, row_id=request.stored_row_id)
     bookings = set[BookedSection]()
     for key in _lookup_keys(request.faculty_id, request.names, listed):

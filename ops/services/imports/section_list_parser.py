@@ -34,7 +34,7 @@ from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import dated_spans, resolve_dates
-from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text, section_name
+from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text, section_name
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest, shorten_row_id
@@ -250,7 +250,7 @@ def _add_row_fields_to_request(
     """Add the id, dates and details of a request's rows, and which of their fields were given. Raises _InvalidField."""
     stated = {*list_fields, *(request.stated or frozenset()) & {"seats", CALENDAR_DATES}}
     own_rows, calendar = rows, term.calendar
-    if (requirements := request.fit or ANY).also:  # a class has the id and details of the section that names it
+    if (requirements := request.requirements).also:  # a class has the id and details of the section that names it
         own_rows = {
             index: row
             for index, row in rows.items()

@@ -25,7 +25,6 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.meeting_times import has_weeks_per_meeting, meetings
 from projections.rooms.domain.placements import times_by_overlap_count
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import DENIED
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.policies.best_fit import rooms_suitable_for
@@ -135,7 +134,7 @@ def _row_rooms_and_note(
     row: ImportedRequest, request: TermRequest | None, requests: TermRequests, translate: Translations
 ) -> tuple[str, str]:
     """Return a row's rooms and note."""
-    requirements = row.fit or ANY
+    requirements = row.requirements
     if request is not None and request.headcount:  # no single room has to seat everyone
         requirements = requirements._replace(seats=request.current.seats)
     is_unsatisfiable = (

@@ -52,6 +52,11 @@ class ImportOptions(NamedTuple):
     over_capacity: frozenset[int] = frozenset()
     spread: bool = False
 
+    @property
+    def changes_bookings(self) -> bool:
+        """Whether changed rows amend or replace their bookings, instead of becoming further requests."""
+        return self.replaces is not False
+
 
 class RoomlessSection(NamedTuple):
     """The section of a row that needs no room, such as a cancelled or online one."""

@@ -76,19 +76,24 @@ class ImportedRequest(NamedTuple):
         return self.faculty_id, self.program
 
     @property
+    def requirements(self) -> Requirements:
+        """Its `fit`, or empty requirements if the row has none."""
+        return self.fit or ANY
+
+    @property
     def room_counts(self) -> tuple[int, int]:
         return self.classrooms, self.labs
 
     @property
     def names(self) -> tuple[str, ...]:
         """The name of its section, such as `CHEM 3400 A`, followed by those of cross-listed sections."""
-        requirements = self.fit or ANY
+        requirements = self.requirements
         return section_name(self.program, requirements.group), *requirements.also
 
     @property
     def can_be_spread(self) -> bool:
         """Whether it asks for one classroom and has a size, and is for single dates or succeeds a spread request."""
-        fit = self.fit or ANY
+        fit = self.requirements
         is_dated = is_short_event(fit) and not is_weekly(fit.times)  # the rows of an exam's sittings are merged
         return self.room_counts == (1, 0) and fit.seats > 0 and (self.is_spread or is_dated)
 
@@ -102,14 +107,14 @@ class ImportedRequest(NamedTuple):
 
     def as_sent(self) -> ImportedRequest:
         """Return the request with the room counts and requirements that the servers receive."""
-        fit = self.fit or ANY
+        fit = self.requirements
         return self._replace(classrooms=0, fit=with_headcount(fit, fit.seats)) if self.is_spread else self
 
     def as_listed(self) -> ImportedRequest:
         """Reverse `as_sent`, so that a logged request can be compared with a row."""
         if not self.is_spread and (self.classrooms or self.labs):
             return self
-        return self._replace(classrooms=1, fit=headcount_as_seats(self.fit or ANY), is_spread=True)
+        return self._replace(classrooms=1, fit=headcount_as_seats(self.requirements), is_spread=True)
 
     def has_stated_field(self, field: str) -> bool:
         return self.stated is None or field in self.stated

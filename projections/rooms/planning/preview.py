@@ -13,7 +13,7 @@ from projections.rooms.decisions.booking_states import booking_from_state
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import resolve_dates, seats_during
-from projections.rooms.domain.requirements import ANY, Requirements, shown_program
+from projections.rooms.domain.requirements import Requirements, shown_program
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.term_rules import FACULTY_ROLE, OPERATOR_ROLE
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -194,7 +194,7 @@ class ImportPreview:
     def _decide_rows(self, preview: ListPreview, rows: list[PreviewRow], term: str, planner: _Planner) -> ListPreview:
         """Set the result of each row that will be sent, with a plan if there are new sections or classes to seat."""
         options = preview.options
-        changed_indexes = {index for index, row in enumerate(rows) if row.former and options.replaces is not False}
+        changed_indexes = {index for index, row in enumerate(rows) if row.former and options.changes_bookings}
         sent_indexes = [index for index, row in enumerate(rows) if not row.is_refused]
         new_indexes = [index for index in sent_indexes if not rows[index].is_known and index not in changed_indexes]
         # These go first, because any other request could take their rooms.
@@ -206,7 +206,7 @@ class ImportPreview:
         section_indexes = []
         for index in () if options.in_order else new_indexes:
             request = rows[index].wish
-            if _is_plannable_section(request) and _has_meetings(request.fit or ANY, preview.calendar):
+            if _is_plannable_section(request) and _has_meetings(request.requirements, preview.calendar):
                 section_indexes.append(index)
         may_seat = options.move and not options.in_order
         if not (section_indexes or (may_seat and self._count_crowded(self._dry_run.term(term)))):
@@ -268,7 +268,7 @@ class ImportPreview:
             key = request.faculty_id, request_id_of(request.transaction_id)
             own_room_count = rooms_by_transaction.get(key, 0)
             # A room is too small only after a correction, or if a row without meeting times has grown.
-            may_be_too_small = result.now or (row.is_known and not (request.fit or ANY).hours)
+            may_be_too_small = result.now or (row.is_known and not request.requirements.hours)
             too_small = self._rooms_too_small(key, term, request.fit) if may_be_too_small else ()
             outcome = self._dry_run.outcome(request) if result.now is not None else None
             had = rooms_by_program[program] - own_room_count
@@ -340,7 +340,7 @@ class ImportPreview:
                 request.faculty_id,
                 self._dry_run.program_id(request.faculty_id, request.program),
                 # Equal demands must compare equal.
-                (request.fit or ANY)._replace(details=(), origin=(), accounts=(), assignments=()),
+                request.requirements._replace(details=(), origin=(), accounts=(), assignments=()),
                 bool(request.labs),
             )
             for request in requests
@@ -376,7 +376,7 @@ def _spread_rows_in_order(rows: Sequence[PreviewRow], indexes: Iterable[int]) ->
 
     Rows with required features have the least choice. Then larger ones go first, so that no small exam wastes a hall.
     """
-    fits = {index: rows[index].wish.fit or ANY for index in indexes if rows[index].wish.is_spread}
+    fits = {index: rows[index].wish.requirements for index in indexes if rows[index].wish.is_spread}
     return sorted(fits, key=lambda index: (-len(fits[index].needs), -fits[index].seats, index))
 
 
@@ -388,7 +388,7 @@ def _seats_if_too_small(request: ImportedRequest, term: Term) -> int:
 
 
 def _without_enrollment(request: ImportedRequest) -> ImportedRequest:
-    return request._replace(fit=(request.fit or ANY)._replace(seats=0))
+    return request._replace(fit=request.requirements._replace(seats=0))
 
 
 def _as_cross_listed_member(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:
@@ -409,4 +409,4 @@ def _has_meetings(requirements: Requirements, calendar: TermCalendar | None) -> 
 
 def _is_plannable_section(request: ImportedRequest) -> bool:
     """Return whether a request can be planned: it has meeting times and asks for one room."""
-    return request.classrooms + request.labs == 1 and bool((request.fit or ANY).hours)
+    return request.classrooms + request.labs == 1 and bool(request.requirements.hours)

@@ -257,7 +257,7 @@ class ListPreview(NamedTuple):
     @property
     def changed_rows(self) -> Sequence[PreviewRow]:
         """The changed rows that are to change their sections' allocations."""
-        rows = self.rows if self.options.replaces is not False else ()
+        rows = self.rows if self.options.changes_bookings else ()
         return [row for row in rows if row.former and (row.is_amended or not row.conflict)]
 
     @property

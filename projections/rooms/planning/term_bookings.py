@@ -12,7 +12,7 @@ from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import KEPT_LATER, Origin
 from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.requirements import ANY, Requirements, display_name, shown_program
+from projections.rooms.domain.requirements import Requirements, display_name, shown_program
 from projections.rooms.domain.term_calendar import Occurrence, times_within_term
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.domain.tuple_compatibility import added_fields
@@ -127,7 +127,7 @@ class TermBooking:
         """Whether it is a weekly class, or was one until its row came to have only a few weeks."""
         if not is_short_event(self.origin.times):
             return True
-        return self.origin.is_beside_classes and not is_short_event(self.request.fit or ANY)
+        return self.origin.is_beside_classes and not is_short_event(self.request.requirements)
 
     @property
     def may_return_to_named_room(self) -> bool:
@@ -282,10 +282,10 @@ class _OlderImports:
         if not self._preferences_by_course:
             for row in self._rows:
                 self._imported_keys.update(used_keys(self._state, row.faculty_id, row.transaction_id))
-                self._preferences_by_course[row.course].add((row.fit or ANY).wishes)
+                self._preferences_by_course[row.course].add(row.requirements.wishes)
         if request.key not in self._imported_keys:
             # An id covers the row's preferences, of which the request has only those that exist.
-            for wishes in {(), (request.fit or ANY).wishes, *self._preferences_by_course.get(request.course, ())}:
+            for wishes in {(), request.requirements.wishes, *self._preferences_by_course.get(request.course, ())}:
                 self._add_imported_keys(request._replace(fit=request.fit and request.fit._replace(wishes=wishes)))
         return request.key in self._imported_keys
 

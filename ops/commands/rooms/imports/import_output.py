@@ -40,7 +40,6 @@ from ops.text.row_changes import cross_listing_in_words
 from ops.text.translations import get_translations
 from projections.rooms.commands import ACCEPTED, CANCELED, CONFLICT, DENIED, INVALID, RELEASED, Result
 from projections.rooms.domain.meeting_times import format_hours_compactly, restrict_to_weeks, weeks_in
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.matching.row_changes import ROOM
 from projections.rooms.planning.preview_results import ListPreview
@@ -133,7 +132,7 @@ def _print_change(row: RowResult, preview: ListPreview) -> None:
 
 def _describe_requirements(row: RowResult, calendar: TermCalendar | None) -> str:
     assert row.request is not None
-    requirements = row.request.fit or ANY
+    requirements = row.request.requirements
     times = requirements.times
     times_text = (
         requested_times_in_words(times, calendar, get_translations(LANGUAGE))

@@ -451,7 +451,7 @@ def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
 
 
 def _request_row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
-    requirements = request.fit or ANY
+    requirements = request.requirements
     seats, needs, preferences, hours, group, weeks, *_ = requirements
     return {
         "line": request.line,

@@ -11,6 +11,7 @@ from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
@@ -23,7 +24,6 @@ from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatch
 from projections.rooms.planning.matching.regrouping import (
     Exchange,
     Section,
-    connected_groups,
     find_edits,
     sections_of,
 )

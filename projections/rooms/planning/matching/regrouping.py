@@ -16,14 +16,15 @@ This module decides what replaces what. `replacements` finds the rooms (rules 4 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from itertools import product
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import is_single_date, week_numbering_calendar
 from projections.rooms.domain.series import Series
+from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits, is_booked_by_date
 from projections.rooms.planning.matching.row_identity import RowIds, is_renamed
@@ -37,7 +38,6 @@ Section: TypeAlias = tuple[int, str]
 
 _Item: TypeAlias = ListRow | TermBooking
 _Pair: TypeAlias = tuple[ListRow, TermBooking]
-_Member = TypeVar("_Member")
 
 
 class Exchange(NamedTuple):
@@ -225,26 +225,6 @@ def sections_of(item: _Item) -> list[Section]:
     """Return the sections of a row or a booking, in the order of its names."""
     faculty_ids = [faculty_id for faculty_id, _ in item.origin.members] or [item.request.faculty_id] * len(item.names)
     return list(zip(faculty_ids, item.names, strict=False))
-
-
-def connected_groups(keys_by_member: Mapping[_Member, Collection[Hashable]]) -> Iterator[list[_Member]]:
-    """Yield the groups of members that common keys connect."""
-    members_by_key = defaultdict[Hashable, list[_Member]](list)
-    seen = set[_Member]()
-    for member, keys in keys_by_member.items():
-        for key in keys:
-            members_by_key[key].append(member)
-    for first in keys_by_member:
-        if first in seen:
-            continue
-        group = [first]
-        seen.add(first)
-        for member in group:  # it grows during the loop
-            for key in keys_by_member[member]:
-                others = [other for other in members_by_key.pop(key, ()) if other not in seen]
-                seen.update(others)
-                group += others
-        yield group
 
 
 def find_edits(rows: Sequence[ListRow], bookings: Sequence[TermBooking], term: Term, since: str) -> tuple[bool, bool]:

@@ -23,7 +23,6 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep
@@ -172,7 +171,7 @@ class BookingChanges:
                 row = rows[exchange.indexes[0]]
                 result = self._dry_run.reserve(row.wish, None, self._term.name)
                 self._steps.append(ReplacementStep([row._replace(result=result)], ()))
-            for index in sorted(indexes, key=lambda index: -(rows[index].wish.fit or ANY).seats):
+            for index in sorted(indexes, key=lambda index: -rows[index].wish.requirements.seats):
                 if rows[index].original is None and self._follows_named_room(index):
                     self._await_named_room(index)
                 if not rows[index].is_amended:

@@ -8,7 +8,6 @@ from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.planning.matching.list_comparison import Conflict
 from projections.rooms.planning.preview_results import PreviewRow
@@ -28,7 +27,7 @@ def add_held_rooms(dry_run: DryRun, term: Term, rows: list[PreviewRow]) -> None:
         held_room = HeldRoom.from_reason(row.result.reason)
         if held_room is None and (rooms := _missed_rooms(row, term)):
             try:
-                hours = resolve_dates(row.wish.fit or ANY, term.calendar).times
+                hours = resolve_dates(row.wish.requirements, term.calendar).times
             except InvalidDates:
                 continue
             held_room = requests.find_held_room(rooms, free_rooms, Times.of(hours) & remaining_times, hours)
@@ -44,7 +43,10 @@ def _missed_rooms(row: PreviewRow, term: Term) -> int:
     if not (is_denied or is_displaced or row.conflict == Conflict.ROOM_UNAVAILABLE):
         return 0
     rooms = suitable_rooms(
-        catalog, request.faculty_id, (request.as_sent() if is_denied else request).fit or ANY, is_lab=bool(request.labs)
+        catalog,
+        request.faculty_id,
+        (request.as_sent() if is_denied else request).requirements,
+        is_lab=bool(request.labs),
     )
     if is_denied:
         return rooms

@@ -11,7 +11,6 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState
 from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.row_changes import ROOMS
@@ -43,7 +42,7 @@ class RoomChanges(NamedTuple):
 
 def is_suitable(room: str, request: ImportedRequest, term: Term, *, must_be_free: bool = False) -> bool:
     """Return whether a request for one room may have this one."""
-    requirements, catalog = request.fit or ANY, term.catalog
+    requirements, catalog = request.requirements, term.catalog
     rooms = term.free_at(requirements.times) if must_be_free else catalog.every
     rooms &= catalog.rooms_open_to(request.faculty_id)
     return planned_room(catalog, rooms, request.classrooms, request.labs, requirements, room) is not None

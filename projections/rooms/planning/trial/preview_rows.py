@@ -13,7 +13,7 @@ from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.import_options import ImportOptions
@@ -53,7 +53,7 @@ class RowPreparer:
         if booking is not None:
             return self._row_for_booking(comparison, booking)
         self._dry_run.program_id(request.faculty_id, request.program)
-        keeps_kind = self._options.replaces is not False and any(each.is_active for each in comparison.former)
+        keeps_kind = self._options.changes_bookings and any(each.is_active for each in comparison.former)
         if request.is_spread or (self._options.spread and not keeps_kind):
             request = request._replace(is_spread=request.can_be_spread)
         row = PreviewRow(
@@ -70,7 +70,7 @@ class RowPreparer:
         )
         if comparison.conflict is not None:
             return row._replace(result=Result(request.transaction_id, DENIED, CONFLICT), is_refused=True)
-        if not (request.fit or ANY).hours:
+        if not request.requirements.hours:
             return self._prepare_untimed_row(index, row)
         if comparison.retries is not None:
             stored_row = self._row_for_booking(comparison, comparison.retries)
@@ -103,7 +103,7 @@ class RowPreparer:
         """Call this once the replacements have been tried."""
         replaced = set[int]()
         for row in (rows[index] for exchange in comparison.exchanges for index in exchange.indexes):
-            origin = None if row.is_refused else Origin.from_stored((row.request.fit or ANY).origin)
+            origin = None if row.is_refused else Origin.from_stored(row.request.requirements.origin)
             replaced.update(origin.replaces if origin else ())
         for booking, members in comparison.missing_members.items():
             sizes = dict(zip(booking.names, (seats for _, seats in booking.origin.members), strict=False))
@@ -156,13 +156,13 @@ class RowPreparer:
         if calendar is None or booking.outcome.seq not in self._withdrawn_seqs:
             return False
         past_days = {meeting.day for meeting in calendar.occurrences(booking.past_times(self._term))}
-        meetings = listed_meetings(stated_times(row.fit or ANY), calendar)
+        meetings = listed_meetings(stated_times(row.requirements), calendar)
         booked_days = {meeting.day for meeting in booked_meetings(booking.outcome.hours, calendar)}
         own_days = booked_days.intersection(meeting.day for meeting in meetings)
         return bool(own_days) and own_days <= past_days
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
-        requirements, current = row.fit or ANY, booking.outcome.fit
+        requirements, current = row.requirements, booking.outcome.fit
         has_same_features = requirements.needs == current.needs and requirements.wishes == current.wishes
         if has_same_features or not booking.is_active or requirements.also != current.also:
             return False
@@ -200,12 +200,12 @@ class RowPreparer:
         request = self._dry_run.with_unused_id(row.wish)
         calendar = self._term.calendar
         since = self._dry_run.since
-        requirements = request.fit or ANY
+        requirements = request.requirements
         missing_labels = [label for label in requirements.wishes if normalize_name(label) not in self._rooms_by_label]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
             preferences = [label for label in requirements.wishes if label not in missing_labels]
             requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))
-        if row.former and self._options.replaces is not False:
+        if row.former and self._options.changes_bookings:
             requirements = limit_row_from_today(requirements, calendar, since)
         elif first_day is not None:
             requirements = limit_row_from_today(requirements, calendar, str(first_day))

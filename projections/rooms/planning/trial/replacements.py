@@ -9,7 +9,6 @@ from typing import Final
 
 from projections.rooms.commands import ACCEPTED, DENIED, CorrectPlacements, Result
 from projections.rooms.domain.periods import Times, union
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.matching.row_changes import SECTIONS
@@ -51,7 +50,7 @@ class ReplacementTrial:
         former = list({allocation: None for index in indexes for allocation in rows[index].replaced_allocations})
         new_indexes = [index for index in indexes if rows[index].original is None]
         if may_release_first:  # the largest part has the fewest rooms to choose from
-            new_indexes.sort(key=lambda index: -(rows[index].wish.fit or ANY).seats)
+            new_indexes.sort(key=lambda index: -rows[index].wish.requirements.seats)
         waiting = [index for index in new_indexes if not self._reserve_if_free(index)]
         if waiting and not (may_release_first and all(self.refusals[index].status == DENIED for index in waiting)):
             self._withdraw(new_indexes)
@@ -98,7 +97,7 @@ class ReplacementTrial:
         keeps_name = not any(change.field == SECTIONS for change in row.changes)
         former = [dry_run.booking(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
         siblings = [self._rows[other].wish for other in indexes if {*self._rows[other].wish.names} & {*row.wish.names}]
-        section_times = union(Times.of((request.fit or ANY).hours) for request in siblings)
+        section_times = union(Times.of(request.requirements.hours) for request in siblings)
         handed_over = {meeting for other in indexes for meeting in self._handed_over[other]}
         for old in former:
             shared = union(other.meetings for other in former if other is not old)
