@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import re
 import time
-import tomllib
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from functools import cache
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ops.config.time_zone import local_datetime
+from ops.message_catalog import load_catalog
 
 if TYPE_CHECKING:
     from markupsafe import Markup
@@ -23,7 +22,6 @@ LANGUAGES: Final = ("es", "en")
 """Supported languages. The first is the default."""
 
 _NUMBERS: Final = {"es": str.maketrans({",": "\N{NARROW NO-BREAK SPACE}", ".": ","}), "en": {}}
-_TABLE_HEADER: Final = re.compile(r"^\[(?=([\w-]+))", re.MULTILINE)
 _EMPHASIS: Final = re.compile(r"\*(.+?)\*")
 
 
@@ -71,28 +69,6 @@ class Translations:
         return {name: self.format_number(value) if type(value) is int else value for name, value in fields.items()}
 
 
-class _LazyTables(Mapping[str, Any]):
-    """The top-level tables of a catalog, each parsed on first use. A command needs few, and parsing all is slow."""
-
-    def __init__(self, text: str) -> None:
-        self._toml_sources: dict[str, str] = {}
-        self._parsed_tables: dict[str, Any] = {}
-        _, *pieces = _TABLE_HEADER.split(text)
-        for name, source in zip(pieces[::2], pieces[1::2], strict=True):
-            self._toml_sources[name] = f"{self._toml_sources.get(name, '')}[{source}"
-
-    def __getitem__(self, name: str) -> Any:
-        if name not in self._parsed_tables:
-            self._parsed_tables[name] = tomllib.loads(self._toml_sources[name])[name]
-        return self._parsed_tables[name]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._toml_sources)
-
-    def __len__(self) -> int:
-        return len(self._toml_sources)
-
-
 @cache
 def _template_to_html(pattern: str) -> Markup:
     from markupsafe import Markup, escape  # only pages need it
@@ -103,8 +79,7 @@ def _template_to_html(pattern: str) -> Markup:
 @cache
 def get_translations(language: str) -> Translations:
     """Return the message catalog for one of LANGUAGES."""
-    text = (Path(__file__).parents[1] / f"data/web.{language}.toml").read_text(encoding="utf-8")
-    return Translations(language, _LazyTables(text))
+    return Translations(language, load_catalog(language))
 
 
 def negotiate_language(accepted: str) -> str:

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from ops.lists.files.diagnostics import SENTENCES
+from ops.lists.files.diagnostics import TERMINAL_TEMPLATES, UNUSABLE_ANSWERS, WARNINGS, Diagnostic
 from ops.text.translations import LANGUAGES, get_translations
 from projections.rooms.queries.room_status import STATES
 
@@ -38,7 +38,20 @@ def test_tables_parsed_one_by_one_equal_the_whole_catalog(language: str) -> None
 
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_every_import_remark_is_translated(language: str) -> None:
-    assert get_translations(language).table("lists.remarks").keys() == SENTENCES.keys()
+    assert get_translations(language).table("lists.remarks").keys() >= {
+        *TERMINAL_TEMPLATES,
+        *WARNINGS,
+        *UNUSABLE_ANSWERS,
+    }
+
+
+def test_terminal_templates_do_not_repeat_the_catalog() -> None:
+    assert not TERMINAL_TEMPLATES.items() & get_translations("en").table("lists.remarks").items()
+
+
+def test_every_import_remark_can_be_printed() -> None:
+    for code in get_translations("en").table("lists.remarks"):
+        assert "{" not in str(Diagnostic(code, ("one", "two", "three")))
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
