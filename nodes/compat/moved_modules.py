@@ -63,6 +63,7 @@ MOVED: Final = {
     "nodes.faculty.transaction": "nodes.rooms.faculty.transaction",
     "nodes.histogram": "nodes.process.histogram",
     "nodes.imports": "ops.lists",
+    "nodes.imports.advice": "ops.lists.refusals",
     "nodes.imports.allocations_as_requests": "ops.lists.request_table",
     "nodes.imports.calendar_names": "ops.lists.times.calendar_names",
     "nodes.imports.cells": "ops.lists.tables.cells",

@@ -126,6 +126,7 @@ MOVED: Final = {
     "ops.lab.sim.terms_load": "ops.lab.sim.operator_changes_load",
     "ops.lab.sim.uplinks": "ops.lab.sim.virtual_uplinks",
     "ops.lab.verdict": "ops.lab.consistency_check",
+    "ops.lists.advice": "ops.lists.refusals",
     "ops.load": "ops.lab.demo",
     "ops.log.child": "ops.log.subprocess_reader",
     "ops.log.command": "ops.commands.log.command",

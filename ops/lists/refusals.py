@@ -1,8 +1,10 @@
-"""Find out why a list of requests was refused, and which roles its columns lack."""
+"""Advise on a list that was refused or read in part: which roles its columns lack, and whether other sheets help."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Final
 
 from ops.lists.ambiguous_columns import choose_faculty_column, detect_course_number_columns
@@ -13,6 +15,7 @@ from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
 from ops.lists.list_options import ListOptions
+from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import DATES, DURATION, PROGRAM, REQUEST_COLUMNS, SECTIONS, WEEKDAYS
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.tables.column_errors import COLUMN_ERRORS, add_column_table, refused_sheet
@@ -93,3 +96,26 @@ def _is_timetable_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) 
     lists_times = not titles[0] or are_mostly_times(columns[0]) or are_weekday_cells(columns[0])
     rooms = [title for title in headings if lists_times and any(map(str.isdigit, title))]
     return any(len(kind) >= _GRID_COLUMNS_MIN and 2 * len(kind) > len(headings) for kind in (days, times, rooms))
+
+
+def with_checked_sheet_advice(result: RequestImport, read_all_sheets: Callable[[], RequestImport]) -> RequestImport:
+    """Drop the warning about other sheets if they only repeat the rows that were read.
+
+    If they would stop the import, the warning stays, but they are not offered.
+    """
+    try:
+        trial = read_all_sheets()
+    except InvalidImportFile:
+        return replace(result, similar_sheets=())
+    if trial.problems and not result.problems and not trial.unknown_faculties:
+        return replace(result, similar_sheets=())
+    unclear_rows = [{(row.program, row.group, row.times_text) for row in one.skipped_rows} for one in (result, trial)]
+    if trial.problems or _contents(trial) != _contents(result) or unclear_rows[0] != unclear_rows[1]:
+        return result
+    return replace(result, similar_sheets=(), notes=[note for note in result.notes if note.code != "similar_sheets"])
+
+
+def _contents(result: RequestImport) -> Counter[object]:
+    return Counter(
+        (request.faculty_id, request.program, request.room_counts, request.fit) for request in result.requests
+    )

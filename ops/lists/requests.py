@@ -13,7 +13,6 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
-from ops.lists.advice import with_checked_sheet_advice
 from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.cross_listing import (
     SectionGroup,
@@ -34,7 +33,7 @@ from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFi
 from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from ops.lists.list_options import ListOptions
 from ops.lists.list_options import TermDetails as TermDetails
-from ops.lists.refusals import describe_refusal
+from ops.lists.refusals import describe_refusal, with_checked_sheet_advice
 from ops.lists.request_builder import RequestBuilder
 from ops.lists.request_import import CrossListing as CrossListing
 from ops.lists.request_import import RequestImport as RequestImport
