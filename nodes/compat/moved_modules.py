@@ -80,6 +80,7 @@ MOVED: Final = {
     "nodes.imports.named_rooms": "ops.lists.courses.named_rooms",
     "nodes.imports.overlapping_rows": "ops.lists.courses.overlapping_rows",
     "nodes.imports.released_ids": "ops.lists.courses.released_ids",
+    "nodes.imports.request_row_selection": "ops.lists.request_table",
     "nodes.imports.result_columns": "ops.lists.tables.result_columns",
     "nodes.imports.roomless_rows": "ops.lists.courses.roomless_rows",
     "nodes.imports.row_cleanup": "ops.lists.tables.row_cleanup",
