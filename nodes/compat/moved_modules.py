@@ -68,6 +68,7 @@ MOVED: Final = {
     "nodes.imports.calendar_names": "ops.lists.times.calendar_names",
     "nodes.imports.cells": "ops.lists.tables.cells",
     "nodes.imports.columns": "ops.lists.tables.columns",
+    "nodes.imports.courses.parallel_classes": "ops.lists.courses.overlapping_rows",
     "nodes.imports.cross_listing": "ops.lists.courses.cross_listing",
     "nodes.imports.date_columns": "ops.lists.times.date_columns",
     "nodes.imports.date_parser": "ops.lists.times.date_parser",

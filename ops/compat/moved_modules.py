@@ -127,6 +127,7 @@ MOVED: Final = {
     "ops.lab.sim.uplinks": "ops.lab.sim.virtual_uplinks",
     "ops.lab.verdict": "ops.lab.consistency_check",
     "ops.lists.advice": "ops.lists.refusals",
+    "ops.lists.courses.parallel_classes": "ops.lists.courses.overlapping_rows",
     "ops.lists.request_row_selection": "ops.lists.request_table",
     "ops.load": "ops.lab.demo",
     "ops.log.child": "ops.log.subprocess_reader",

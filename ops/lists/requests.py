@@ -23,8 +23,7 @@ from ops.lists.courses.cross_listing import (
     separate_parallel_groups,
 )
 from ops.lists.courses.named_rooms import RoomFinder
-from ops.lists.courses.overlapping_rows import merge_overlaps
-from ops.lists.courses.parallel_classes import separate_parallel_classes
+from ops.lists.courses.overlapping_rows import merge_overlaps, separate_parallel_classes
 from ops.lists.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
 from ops.lists.courses.section_dates import RowSchedule, with_exact_dates

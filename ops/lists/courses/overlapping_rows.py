@@ -1,20 +1,40 @@
-"""Merge the rows of a section whose times overlap, unless they may be parallel classes."""
+"""Decide whether the rows of a section whose times overlap need one room or several.
+
+`merge_overlaps` joins rows in the same room: `Mo 8-10` and `Mo 9-11` become `Mo 8-11`. `separate_parallel_classes`
+divides rows that were merged although both their rooms and their instructors differ.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from itertools import chain
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from datetime import date
+from functools import reduce
+from itertools import chain, combinations, product
+from operator import or_
+from typing import NamedTuple
 
 from ops.lists.ambiguous_columns import descriptive_columns
 from ops.lists.courses.extra_columns import place_columns
+from ops.lists.courses.roomless_rows import is_undecided
+from ops.lists.courses.section_dates import RowSchedule
 from ops.lists.courses.sections import ImportedSection, are_similar_weeks, is_room_name, values_without_times
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
-from ops.lists.tables.cells import words_in
+from ops.lists.request_builder import RequestBuilder
+from ops.lists.tables.cells import split_labels, words_in
 from ops.lists.tables.columns import cell_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowTimesParser
-from projections.rooms.domain.meeting_times import Hours, are_valid_hours, hours_overlap, meetings, sorted_hours
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    are_valid_hours,
+    are_valid_weeks,
+    hours_overlap,
+    meetings,
+    restrict_to_weeks,
+    sorted_hours,
+)
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.row_dates import is_short_event
 
@@ -118,3 +138,121 @@ class _RowPlaces:
         if not names:
             return ""
         return "".join(words_in(" ".join((*names, *(cell_at(row, index) for index in self._building_columns)))))
+
+
+class _RowSeries(NamedTuple):
+    """A section's rows with the same rooms and instructors. `instructors` has the words of names, and of accounts."""
+
+    rooms: frozenset[str]
+    instructors: tuple[frozenset[str], ...]
+    rows: dict[RowSchedule, list[Row]]
+
+    def overlaps(self, other: _RowSeries) -> bool:
+        return any(_schedules_overlap(*pair) for pair in product(self.rows, other.rows))
+
+    def overlaps_in_other_room(self, other: _RowSeries) -> bool:
+        return bool(self.rooms and other.rooms) and self.rooms.isdisjoint(other.rooms) and self.overlaps(other)
+
+    def is_parallel_to(self, other: _RowSeries) -> bool:
+        # A blank cell, a surname alone or an additional co-teacher is no difference.
+        pairs = zip(self.instructors, other.instructors, strict=True)
+        return any(own - others and others - own for own, others in pairs) and self.overlaps_in_other_room(other)
+
+
+def separate_parallel_classes(
+    sections: Sequence[ImportedSection],
+    builder: RequestBuilder,
+    schedule_of: Callable[[Row], RowSchedule],
+    times_parser: RowTimesParser,
+    notes: Diagnostics,
+) -> Sequence[ImportedSection]:
+    """Return the sections with a request for each parallel class. Warn of rows in other rooms that count once."""
+    classes_by_position = {}
+    for position, section in enumerate(sections):
+        if len(section.rows) == 1 or len(builder.room_keys(section.rows)) < 2:
+            continue
+        classes = _group_into_classes(_find_series(section, builder, schedule_of), by_room=bool(section.rooms))
+        for members in classes:
+            for index, series in enumerate(members):
+                if any(map(series.overlaps_in_other_room, members[:index])):
+                    notes.add("room_differs", rows=next(iter(series.rows.values())))
+        if len(classes) > 1:
+            classes_by_position[position] = classes
+    if not classes_by_position:
+        return sections
+    result = []
+    separated_rows = list[Row]()
+    for position, section in enumerate(sections):
+        # Ids count equal rows. Further classes get theirs last, so that they never take that of an existing booking.
+        transaction_id = section.transaction_id or builder.next_id(section.rows, section.parsed_row)
+        classes = classes_by_position.get(position, [])
+        first, *others = [_build_class(section, members, times_parser) for members in classes] or [section]
+        result.append(first._replace(transaction_id=transaction_id))
+        result += [other._replace(transaction_id="", is_parallel=True) for other in others]
+        for part in (first, *others) if others else ():
+            separated_rows += {schedule_of(row): row for row in reversed(part.rows)}.values()
+    notes.discard(("equal", "merged_overlap"), separated_rows)
+    return result
+
+
+def _find_series(
+    section: ImportedSection, builder: RequestBuilder, schedule_of: Callable[[Row], RowSchedule]
+) -> list[_RowSeries]:
+    rows_by_meeting = defaultdict[tuple[frozenset[str], RowSchedule], list[Row]](list)
+    for row in section.rows:  # each co-teacher may have a row
+        rows_by_meeting[builder.room_keys([row]), schedule_of(row)].append(row)
+    series: dict[object, _RowSeries] = {}
+    for (rooms, schedule), rows in rows_by_meeting.items():
+        instructors = tuple(map(_instructor_words, builder.instructor_cells(rows)))
+        series.setdefault((rooms, instructors), _RowSeries(rooms, instructors, {})).rows[schedule] = rows
+    return list(series.values())
+
+
+def _instructor_words(cells: Iterable[str]) -> frozenset[str]:
+    """Return the addresses and the words of names, so that `Brook, Ada` equals `Ada Brook`."""
+    words = set[str]()
+    for name in split_labels(";".join(cells).casefold()):
+        if name != "staff" and not is_undecided(name):
+            words.update(name.split() if "@" in name else words_in(name))
+    return frozenset(words)
+
+
+def _schedules_overlap(one: RowSchedule, other: RowSchedule) -> bool:
+    # A class may get another room and instructor in the middle of a week.
+    if (one.last or date.max) < (other.first or date.min) or (other.last or date.max) < (one.first or date.min):
+        return False
+    return hours_overlap(restrict_to_weeks(one.hours, one.weeks), restrict_to_weeks(other.hours, other.weeks))
+
+
+def _group_into_classes(all_series: list[_RowSeries], *, by_room: bool) -> list[list[_RowSeries]]:
+    """Add each series to a class that is not parallel to it, preferably one with its instructors or its room."""
+    if not any(one.is_parallel_to(other) for one, other in combinations(all_series, 2)):
+        return [all_series]
+    classes: list[list[_RowSeries]] = []
+    for series in all_series:
+        likeness = {}
+        for index, members in enumerate(classes):
+            has_room = any(member.rooms == series.rooms for member in members)
+            fits = not by_room or has_room or any(map(series.overlaps, members))
+            if fits and not any(map(series.is_parallel_to, members)):
+                likeness[index] = any(member.instructors == series.instructors for member in members), has_room
+        if likeness:
+            classes[max(likeness, key=likeness.__getitem__)].append(series)
+        else:
+            classes.append([series])
+    return classes
+
+
+def _build_class(
+    section: ImportedSection, members: Sequence[_RowSeries], times_parser: RowTimesParser
+) -> ImportedSection:
+    schedules = [schedule for series in members for schedule in series.rows]
+    rows = tuple(row for series in members for meeting in series.rows.values() for row in meeting)
+    hours = reduce(join_hours, (schedule.hours for schedule in schedules))
+    weeks = reduce(or_, (schedule.weeks for schedule in schedules))
+    requirements = section.requirements
+    if are_valid_hours(hours) and are_valid_weeks(weeks):  # a subset of the weeks may have too many ranges
+        requirements = requirements._replace(hours=hours, weeks=weeks)
+    times_text = "; ".join(dict.fromkeys(map(times_parser.times_text, rows)))
+    parsed_row = section.parsed_row._replace(requirements=requirements)
+    return section._replace(rows=rows, parsed_row=parsed_row, times_text=times_text)
