@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import Final, NamedTuple
 
-from ops.lists.values.meanings import ValueMeaning
+from ops.lists.answers.meanings import ValueMeaning
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times

@@ -8,6 +8,7 @@ from itertools import chain
 from typing import Final
 
 from ops.lists.ambiguous_columns import is_building_title, is_place_title
+from ops.lists.answers.meanings import fields_stated_by
 from ops.lists.courses.accounts import AccountsReader
 from ops.lists.courses.details import DetailsReader
 from ops.lists.courses.enrollments import Enrollments
@@ -38,7 +39,6 @@ from ops.lists.tables.columns import BUILDING, LABELS, ROOM, SEATS, cache_by_cel
 from ops.lists.tables.row_cleanup import with_cell
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowWeeksParser
-from ops.lists.values.meanings import fields_stated_by
 from projections.rooms.domain.origin import MEANS_LAB, MEANS_TEXT, MEANS_WEEKS, short_digest
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.import_ids import TransactionIds

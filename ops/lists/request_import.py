@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from ops.lists.answers.meanings import ValueMeaning
+from ops.lists.answers.summary import ColumnTable
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.diagnostics import UNUSABLE_ANSWERS, Diagnostic
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import Column
-from ops.lists.values.meanings import ValueMeaning
-from ops.lists.values.summary import ColumnTable
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_rows import listed_section_names

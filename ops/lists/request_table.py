@@ -16,6 +16,7 @@ from ops.lists.ambiguous_columns import (
     find_days_column_without_times,
     id_columns,
 )
+from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.courses.extra_columns import detect_extra_columns, mark_named_extra_columns
 from ops.lists.courses.roomless_rows import suggest_status_columns
 from ops.lists.courses.sections import find_section_table
@@ -53,7 +54,6 @@ from ops.lists.times.compact_starts import compact_start_warnings
 from ops.lists.times.meeting_rows import RowTimesParser
 from ops.lists.times.schedule_columns import find_ignored_times
 from ops.lists.times.weekday_columns import require_whole_week
-from ops.lists.values.column_meanings import with_meanings
 
 _SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
 """The fields that only a list with meeting times has."""

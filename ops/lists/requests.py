@@ -13,6 +13,11 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
+from ops.lists.answers.column_meanings import without_skipped_rows
+from ops.lists.answers.kept_answers import read_with_answers
+from ops.lists.answers.kept_tables import find_former_keys, roles_to_keep, with_new_names
+from ops.lists.answers.meanings import Answers
+from ops.lists.answers.summary import ColumnTable, summarize_columns
 from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.cross_listing import (
     SectionGroup,
@@ -22,9 +27,9 @@ from ops.lists.courses.cross_listing import (
     is_clash,
     separate_parallel_groups,
 )
+from ops.lists.courses.legacy_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.named_rooms import RoomFinder
 from ops.lists.courses.overlapping_rows import merge_overlaps, separate_parallel_classes
-from ops.lists.courses.released_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
 from ops.lists.courses.section_dates import RowSchedule, with_exact_dates
 from ops.lists.courses.sections import ImportedSection, SkippedRow, merge_rows, read_sections
@@ -59,15 +64,10 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.result_columns import TITLES, split_result_columns, with_preferred_rooms
 from ops.lists.tables.table_detection import ALL_SHEETS, DetectedTable, find_table
+from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_columns import unused_date_warnings
 from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
-from ops.lists.times.row_dates import RowDates
 from ops.lists.times.schedule_columns import unused_days, unused_times
-from ops.lists.values.column_meanings import without_skipped_rows
-from ops.lists.values.kept_answers import read_with_answers
-from ops.lists.values.kept_tables import find_former_keys, roles_to_keep, with_new_names
-from ops.lists.values.meanings import Answers
-from ops.lists.values.summary import ColumnTable, summarize_columns
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -315,17 +315,17 @@ def _parse_sections(
     merged_rows: Sequence[Row] = ()
     if not options.apart:
         sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
-    if released_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
+    if legacy_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
         # A second parser keeps the notes on these rows out of the result.
         parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
-        released_table, released_times = table, times_parser
-        if table.released_fields:
-            released_table = table_of_older_releases(table)
-            released_times = RowTimesParser(released_table, first_day, options.duration, calendar)
+        legacy_table, legacy_times = table, times_parser
+        if table.legacy_fields:
+            legacy_table = table_of_older_releases(table)
+            legacy_times = RowTimesParser(legacy_table, first_day, options.duration, calendar)
         if not _has_section_in_several_rooms(sections, builder):  # those releases did not divide such a list
             read = partial(read, divide=partial(divide, options=replace(options, by_room=False)))
-        released_sections, _ = read(released_table, released_rows, released_times, weeks_parser, parser)
-        sections = with_older_release_ids(sections, released_sections, builder)
+        legacy_sections, _ = read(legacy_table, legacy_rows, legacy_times, weeks_parser, parser)
+        sections = with_older_release_ids(sections, legacy_sections, builder)
     term_start = str(first_day or "") if calendar is None else ""
     calendar = week_numbering_calendar(Requirements(term_start=term_start), calendar)
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times

@@ -10,6 +10,10 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, is_name
+from ops.lists.answers.column_meanings import with_meanings, without_skipped_rows
+from ops.lists.answers.list_header import KeptAnswers, ListHeader
+from ops.lists.answers.meanings import NOTHING, OTHER_VALUES, SKIP, Answers, ValueMeaning
+from ops.lists.answers.summary import ColumnTable, summarize_columns
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import Row, read_candidate_tables
@@ -34,10 +38,6 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.row_cleanup import is_total_label
 from ops.lists.tables.table_detection import DetectedTable, find_table, read_columns
-from ops.lists.values.column_meanings import with_meanings, without_skipped_rows
-from ops.lists.values.list_header import KeptAnswers, ListHeader
-from ops.lists.values.meanings import NOTHING, OTHER_VALUES, SKIP, Answers, ValueMeaning
-from ops.lists.values.summary import ColumnTable, summarize_columns
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, ROOM_LISTS, are_within_limits

@@ -6,9 +6,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
+from ops.lists.answers.meanings import NOTHING
+from ops.lists.answers.summary import ColumnSummary, ColumnValues, CountedValue
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics
-from ops.lists.values.meanings import NOTHING
-from ops.lists.values.summary import ColumnSummary, ColumnValues, CountedValue
 from ops.text.translations import Translations
 
 _VALUE_CHARS_MAX: Final = 40

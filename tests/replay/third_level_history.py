@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from es.machine import Accepted
+from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.requests import read_requests
-from ops.lists.values.meanings import Answers, parse_value_option
 from projections.rooms.commands import (
     Amendment,
     CorrectPlacements,

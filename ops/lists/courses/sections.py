@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from es.name_validation import clean_text
 from ops.lists.ambiguous_columns import descriptive_columns, possible_course_columns
+from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.courses.extra_columns import mark_named_extra_columns, place_columns
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row
@@ -32,7 +33,6 @@ from ops.lists.times.date_columns import detect_date_columns
 from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
 from ops.lists.times.schedule_columns import resolve_ambiguous_columns, without_unusable_dates
 from ops.lists.times.time_parser import TimeParseError
-from ops.lists.values.column_meanings import with_meanings
 from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from ops.lists.answers.column_meanings import with_meanings
+from ops.lists.answers.summary import ColumnTable, summarize_columns
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Table
 from ops.lists.tables.cells import value_key
 from ops.lists.tables.columns import IGNORED, ColumnVocabulary, name_columns
 from ops.lists.tables.table_detection import DetectedTable, find_titles, select_tables, titles_of
-from ops.lists.values.column_meanings import with_meanings
-from ops.lists.values.summary import ColumnTable, summarize_columns
 
 COLUMN_ERRORS: Final = frozenset((
     "no_header", "no_column", "repeated_role", "no_faculty", "no_days", "no_start_and_end", "no_end", "passed_times",

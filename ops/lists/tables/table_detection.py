@@ -10,6 +10,7 @@ from types import MappingProxyType
 from typing import Final
 
 from es.name_validation import normalize_nfc
+from ops.lists.answers.meanings import AppliedMeanings
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import (
     COLUMNS_MAX,
@@ -55,7 +56,6 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.row_cleanup import strip_zero_decimals, with_normalized_numbers
 from ops.lists.times.time_parser import are_mostly_times
-from ops.lists.values.meanings import AppliedMeanings
 from projections.rooms.domain.name_matching import normalize_name
 
 ALL_SHEETS: Final = "*"
@@ -132,7 +132,7 @@ class DetectedTable:
 
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `extra_fields` gives a field to some of the ignored columns, by index (see `extra_columns`).
-    `released_fields` are the fields that earlier releases gave to some columns, by index (see `released_ids`).
+    `legacy_fields` are the fields that earlier releases gave to some columns, by index (see `legacy_ids`).
     `names` are those by which a user refers to the columns.
     `fixed_roles` are the roles that the user or a kept table gave, by index. Detection leaves these columns alone.
     """
@@ -143,7 +143,7 @@ class DetectedTable:
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
     extra_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
-    released_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
+    legacy_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
     meanings: AppliedMeanings | None = None
     names: Sequence[str] = ()
     fixed_roles: Mapping[int, str] = dataclass_field(default_factory=dict)

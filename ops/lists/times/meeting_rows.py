@@ -26,9 +26,9 @@ from ops.lists.request_rows import (
 from ops.lists.tables.cells import detect_spreadsheet_conversion, is_placeholder, means_no, words_in
 from ops.lists.tables.columns import DAYS, FROM, HOURS, UNTIL, Column, cache_by_cells, cell_at, field_for_title
 from ops.lists.tables.table_detection import DetectedTable
+from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_parser import is_serial_date, split_date_and_time
 from ops.lists.times.durations import is_assumed_to_be_hours, parse_duration_minutes
-from ops.lists.times.row_dates import RowDates
 from ops.lists.times.time_parser import (
     EARLIEST,
     LONGEST,

@@ -38,10 +38,10 @@ from ops.lists.tables.columns import (
 )
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.calendar_names import fold_case, split_words
+from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_columns import are_mostly_datetimes
 from ops.lists.times.date_parser import is_serial_date, split_date_and_time
 from ops.lists.times.meeting_rows import RowTimesParser, weekdays_of
-from ops.lists.times.row_dates import RowDates
 from ops.lists.times.time_parser import (
     MeetingTimeParser,
     are_mostly_times,
@@ -75,7 +75,7 @@ def resolve_ambiguous_columns(table: DetectedTable) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells."""
     chosen = {index: table.columns[index] for index in table.fixed_roles}
     for index in chosen.keys() - table.chosen_indexes:
-        # Detection must see these columns as in the first list, to give the same warnings and `released_fields`.
+        # Detection must see these columns as in the first list, to give the same warnings and `legacy_fields`.
         field = field_for_title(chosen[index].title, SECTIONS) or IGNORED
         if chosen[index].field in (IGNORED, *WEEKDAYS) and field in (IGNORED, *WEEKDAYS):
             table = table.with_field(index, field)

@@ -41,7 +41,7 @@ def map_weekday_row(table: DetectedTable) -> DetectedTable:
     columns = [column._replace(field=run.get(index, column.field)) for index, column in enumerate(table.columns)]
     if columns == list(table.columns):
         return table
-    return replace(table, columns=columns, released_fields={index: table.columns[index].field for index in run})
+    return replace(table, columns=columns, legacy_fields={index: table.columns[index].field for index in run})
 
 
 def _with_warnings_of_further_days(table: DetectedTable, run: Mapping[int, str]) -> DetectedTable:

@@ -8,8 +8,8 @@ from functools import partial
 from typing import Final
 
 from es.codec import LogEntry
+from ops.lists.answers import meanings
 from ops.lists.tables.cells import value_key
-from ops.lists.values import meanings
 from ops.services.erasure.event_parts import EventPart, requirements_in, rewrite_part, with_fields
 from ops.services.erasure.mentions import ERASED_TEXT, Mentions, redact_phrases
 from ops.text.reasons import is_own_reason

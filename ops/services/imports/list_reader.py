@@ -9,11 +9,11 @@ from functools import partial
 from typing import NamedTuple
 
 from nodes.config.cluster import ClusterConfig
+from ops.lists.answers.meanings import Answers
 from ops.lists.files.tables import DecodedFile, read_candidate_tables
 from ops.lists.request_rows import SECTIONS
 from ops.lists.requests import RequestImport, TermDetails, read_requests
 from ops.lists.tables.table_detection import select_tables
-from ops.lists.values.meanings import Answers
 from ops.services.imports.export_matching import read_export_rows
 from ops.services.imports.log_access import ImportLog
 from ops.services.imports.own_export import OwnExport, find_own_export

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ops.lists.values.meanings import Answers, parse_value_option
+from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.services.imports.list_reader import ListReader, ReadOptions
 from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.directory.events import FormatLevelRaised

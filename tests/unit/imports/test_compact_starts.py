@@ -2,9 +2,9 @@
 
 import pytest
 
+from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.requests import read_requests
-from ops.lists.values.meanings import Answers
 from projections.rooms.domain.meeting_times import hour_texts
 
 HEADER = "Course,Students,Day,Start,Duration\n"

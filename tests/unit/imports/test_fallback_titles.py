@@ -2,10 +2,10 @@
 
 import pytest
 
+from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.requests import read_requests
 from ops.lists.rooms import read_rooms
-from ops.lists.values.meanings import Answers
 from tests.unit.imports.files import workbook
 
 

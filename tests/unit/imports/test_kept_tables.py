@@ -7,8 +7,8 @@ import shlex
 import pytest
 
 from ops.commands.rooms.options.import_files import print_warnings
+from ops.lists.answers.meanings import Answers, ValueMeaning, parse_value_option
 from ops.lists.rooms import read_rooms
-from ops.lists.values.meanings import Answers, ValueMeaning, parse_value_option
 from projections.rooms.directory.events import FormatLevelRaised
 from tests.unit.imports.kept_tables import TableRegistrar, with_column
 

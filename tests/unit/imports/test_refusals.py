@@ -10,10 +10,10 @@ import pytest
 
 from ops.commands.rooms.options.import_files import refuse_file
 from ops.errors import OperationError
+from ops.lists.answers.meanings import Answers, parse_column_option
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
 from ops.lists.request_rows import ROLES
 from ops.lists.requests import read_requests
-from ops.lists.values.meanings import Answers, parse_column_option
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts
 
 

@@ -13,9 +13,9 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from es.name_validation import is_name, normalize_nfc
+from ops.lists.answers.meanings import ROOM_MEANINGS, Answers, parse_value_option
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.rooms import RoomImport, read_rooms
-from ops.lists.values.meanings import ROOM_MEANINGS, Answers, parse_value_option
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid, Room, parse_rooms
 from projections.rooms.domain.name_matching import normalize_name
 from tests.unit.imports.files import open_document, workbook

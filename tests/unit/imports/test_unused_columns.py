@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from ops.commands.rooms.options.import_files import read_import_file
+from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
 from ops.lists.requests import read_requests
 from ops.lists.times.calendar_names import load_all_languages
-from ops.lists.values.meanings import Answers
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from tests.unit.imports.files import workbook
 from tests.unit.rooms.planning.campus import TERM

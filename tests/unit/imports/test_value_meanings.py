@@ -8,9 +8,9 @@ from hashlib import sha256
 import pytest
 
 from ops.commands.rooms.imports.value_output import print_value_summary
+from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.requests import TermDetails, read_requests
-from ops.lists.values.meanings import Answers, parse_value_option
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from ops.lists.values.meanings import ValueMeaning
+    from ops.lists.answers.meanings import ValueMeaning
 
 
 class FileOptions(NamedTuple):

@@ -48,11 +48,11 @@ from ops.commands.terminal.wrapping import echo
 from ops.config.cluster_options import ClusterOptions
 from ops.config.command_lines import pasteable_command
 from ops.errors import REFUSED, UNREACHABLE, OperationError
+from ops.lists.answers.meanings import Answers
 from ops.lists.courses.sections import SkippedRow
 from ops.lists.files.tables import DecodedFile
 from ops.lists.request_rows import ROLES
 from ops.lists.requests import RequestImport
-from ops.lists.values.meanings import Answers
 from ops.log.log_source import LogOutdated
 from ops.services.bookings.new_requests import booked_times
 from ops.services.bookings.submit import FOR_WHOLE_WEEK

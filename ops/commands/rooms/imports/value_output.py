@@ -10,10 +10,10 @@ import click
 from ops.commands.rooms.imports.import_output import LANGUAGE
 from ops.commands.rooms.options.column_output import print_column_table, print_option_hints
 from ops.commands.terminal.wrapping import echo
+from ops.lists.answers.meanings import REQUEST_MEANINGS
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import ROLES
-from ops.lists.values.meanings import REQUEST_MEANINGS
 from ops.text.formatting import printable_text
 from ops.text.import_values import grouped_diagnostics_in_words
 from ops.text.translations import get_translations

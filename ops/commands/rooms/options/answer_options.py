@@ -17,9 +17,9 @@ def answer_options(*, for_rooms: bool) -> Callable[[Command], Command]:
         if not texts:
             return ()
         # Imported here, because `aulario request` has these options too and must start quickly.
+        from ops.lists.answers import meanings
         from ops.lists.request_rows import SECTIONS
         from ops.lists.tables.columns import ROOMS
-        from ops.lists.values import meanings
 
         roles, kinds = (
             (ROOMS.roles, meanings.ROOM_MEANINGS) if for_rooms else (SECTIONS.roles, meanings.REQUEST_MEANINGS)

@@ -8,9 +8,9 @@ from typing import Final
 
 from ops.commands.terminal.output import print_table
 from ops.commands.terminal.wrapping import echo
+from ops.lists.answers.meanings import NOTHING, SKIP, TEXT, UNDECIDED, format_meanings
+from ops.lists.answers.summary import ColumnSummary
 from ops.lists.tables.columns import IGNORED
-from ops.lists.values.meanings import NOTHING, SKIP, TEXT, UNDECIDED, format_meanings
-from ops.lists.values.summary import ColumnSummary
 from ops.text.formatting import printable_text
 from ops.text.import_values import samples_in_words, values_in_words
 from ops.text.translations import get_translations

@@ -24,6 +24,7 @@ from ops.config.command_lines import pasteable_option
 from ops.config.directory import FACULTIES, is_cluster_directory
 from ops.config.sample_faculties import sample_faculty_names
 from ops.errors import REFUSED, OperationError
+from ops.lists.answers.meanings import NOTHING, ROOM_MEANINGS, Answers, ValueMeaning
 from ops.lists.files.diagnostics import (
     UNUSED_COLUMN_WARNINGS,
     WARNINGS,
@@ -35,7 +36,6 @@ from ops.lists.room_types import LEFT_OUT
 from ops.lists.rooms import RoomImport, read_rooms
 from ops.lists.tables.columns import ROOMS
 from ops.lists.tables.table_detection import ALL_SHEETS
-from ops.lists.values.meanings import NOTHING, ROOM_MEANINGS, Answers, ValueMeaning
 from ops.services.logged_settings import current_configuration
 from ops.text.formatting import format_count, printable_text
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room

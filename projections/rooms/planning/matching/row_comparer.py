@@ -506,7 +506,7 @@ class RowComparer:
 def _booking_from_older_release(row: ListRow) -> TermBooking | None:
     """Return the booking that has a row's id but other times, if the row's meetings are all booked already.
 
-    An earlier release read the row differently (see `ops.lists.courses.released_ids`), so it needs no further room.
+    An earlier release read the row differently (see `ops.lists.courses.legacy_ids`), so it needs no further room.
     """
     bookings = [booking for booking in (row.booking, *row.candidates, *row.former) if booking and booking.is_active]
     if Times.of(row.origin.times.hours) - union(Times.of(booking.origin.times.hours) for booking in bookings):

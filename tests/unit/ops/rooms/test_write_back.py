@@ -12,8 +12,8 @@ import pytest
 from python_calamine import CalamineWorkbook
 from xlsxwriter import Workbook
 
+from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.requests import TermDetails, read_requests
-from ops.lists.values.meanings import Answers, parse_value_option
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.write_back import copy_file_with_rooms

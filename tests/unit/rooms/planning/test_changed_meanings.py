@@ -8,7 +8,7 @@ from itertools import permutations
 
 import pytest
 
-from ops.lists.values.meanings import Answers, parse_value_option
+from ops.lists.answers.meanings import Answers, parse_value_option
 from tests.unit.rooms.planning.registrar import Registrar
 
 LISTS = {

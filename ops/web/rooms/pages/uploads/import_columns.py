@@ -13,6 +13,8 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from ops.lists.answers.meanings import REQUEST_MEANINGS, ROOM_MEANINGS, Answers
+from ops.lists.answers.summary import ColumnTable
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.request_rows import ROLES
 from ops.lists.requests import RequestImport
@@ -21,8 +23,6 @@ from ops.lists.tables.cells import parse_whole_number
 from ops.lists.tables.columns import ROOMS
 from ops.lists.tables.table_detection import ALL_SHEETS
 from ops.lists.times.durations import DURATION_MINUTES_MAX
-from ops.lists.values.meanings import REQUEST_MEANINGS, ROOM_MEANINGS, Answers
-from ops.lists.values.summary import ColumnTable
 from ops.web.actions.uploads import FileReview, Uploads
 from ops.web.rooms.pages.uploads.import_values import ANSWER_FIELDS, FileKind, build_column_form, read_answers
 from ops.web.routes import Access, PageRoute

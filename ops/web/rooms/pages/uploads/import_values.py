@@ -8,10 +8,10 @@ from typing import Final, NamedTuple
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 
+from ops.lists.answers.meanings import TEXT, WEEKS, Answers, ValueMeaning, parse_meaning
+from ops.lists.answers.summary import UNUSED, ColumnSummary, CountedValue
 from ops.lists.request_rows import WEEKDAYS
 from ops.lists.tables.columns import IGNORED
-from ops.lists.values.meanings import TEXT, WEEKS, Answers, ValueMeaning, parse_meaning
-from ops.lists.values.summary import UNUSED, ColumnSummary, CountedValue
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.import_values import samples_in_words, values_in_words
 from ops.text.translations import Translations

@@ -22,9 +22,9 @@ from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
 from ops.config.time_zone import today
 from ops.errors import OperationError
+from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
 from ops.lists.tables.columns import format_columns_option
-from ops.lists.values.meanings import Answers
 from ops.services.errors import Forbidden
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.errors import ImportRefused

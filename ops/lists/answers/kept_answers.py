@@ -8,6 +8,35 @@ from dataclasses import replace
 from hashlib import sha256
 from typing import Final, NamedTuple
 
+from ops.lists.answers.answer_lookup import (
+    KEY_ROLES,
+    answers_of,
+    find_kept_answers,
+    find_table_or_none,
+    lists_exams,
+    merge_answers,
+    split_by_faculty,
+    with_roles,
+)
+from ops.lists.answers.kept_tables import (
+    adds_sections_to_other_list,
+    count_booked,
+    has_bookings,
+    has_times,
+    identifying_roles,
+    merges_new_sections,
+    suggest_roles,
+    with_kept_table,
+)
+from ops.lists.answers.list_header import KeptAnswers, ListHeader
+from ops.lists.answers.meanings import (
+    NOTHING,
+    OTHER_VALUES,
+    SKIP,
+    Answers,
+    ValueMeaning,
+    fields_stated_by,
+)
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.tables import DecodedFile
 from ops.lists.list_options import ListOptions
@@ -32,35 +61,6 @@ from ops.lists.tables.columns import (
     UNUSED_OR_STATUS,
     field_for_title,
     format_columns_option,
-)
-from ops.lists.values.answer_lookup import (
-    KEY_ROLES,
-    answers_of,
-    find_kept_answers,
-    find_table_or_none,
-    lists_exams,
-    merge_answers,
-    split_by_faculty,
-    with_roles,
-)
-from ops.lists.values.kept_tables import (
-    adds_sections_to_other_list,
-    count_booked,
-    has_bookings,
-    has_times,
-    identifying_roles,
-    merges_new_sections,
-    suggest_roles,
-    with_kept_table,
-)
-from ops.lists.values.list_header import KeptAnswers, ListHeader
-from ops.lists.values.meanings import (
-    NOTHING,
-    OTHER_VALUES,
-    SKIP,
-    Answers,
-    ValueMeaning,
-    fields_stated_by,
 )
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import (

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from ops.lists.answers.column_meanings import with_meanings
 from ops.lists.courses.roomless_rows import is_undecided
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, SourceRow
@@ -30,7 +31,6 @@ from ops.lists.request_table import find_request_table
 from ops.lists.tables.cells import value_key
 from ops.lists.tables.columns import ADDED, FACULTY, FROM, HOURS, IGNORED, SUGGESTED, cell_at
 from ops.lists.tables.table_detection import DetectedTable, find_table
-from ops.lists.values.column_meanings import with_meanings
 from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.row_dates import is_short_event
@@ -145,16 +145,16 @@ def find_former_keys(
             continue
         roles = dict(earlier) | {key: IGNORED for key in table.roles if key not in dict(earlier)}
         try:
-            former = find_table(source, SECTIONS if has_hours else REQUEST_COLUMNS, None, options.sheets, roles)
-            former = with_meanings(former, options.meanings, options.kept_meanings)
+            earlier_table = find_table(source, SECTIONS if has_hours else REQUEST_COLUMNS, None, options.sheets, roles)
+            earlier_table = with_meanings(earlier_table, options.meanings, options.kept_meanings)
         except InvalidImportFile:  # the list no longer has the columns of this name
             continue
-        parser = RequestRowParser(former, options.faculties, options.faculty_id, options.details.timed_programs)
+        parser = RequestRowParser(earlier_table, options.faculties, options.faculty_id, options.details.timed_programs)
         ids = TransactionIds(options.term)
-        for row in former.rows:
-            row_keys = keys[former.source_rows(row)[0]]
+        for row in earlier_table.rows:
+            row_keys = keys[earlier_table.source_rows(row)[0]]
             if has_hours and (faculty_id := parser.faculty_id(row)) is not None:
-                row_keys.append((faculty_id, section_name(parser.program(row), former.cell(row, GROUP))))
+                row_keys.append((faculty_id, section_name(parser.program(row), earlier_table.cell(row, GROUP))))
             elif not has_hours and (parsed_row := parser.parse(row, Diagnostics())):
                 row_keys.append((parsed_row.faculty_id, ids.id_of(parsed_row)))
     return keys

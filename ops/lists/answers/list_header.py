@@ -9,12 +9,12 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from es.name_validation import clean_text
+from ops.lists.answers.meanings import NOTHING, ValueMeaning
 from ops.lists.files.tables import DecodedFile
 from ops.lists.request_rows import SECTIONS
 from ops.lists.tables.cells import value_key
 from ops.lists.tables.columns import IGNORED, UNUSED_OR_STATUS, ColumnVocabulary, name_columns, truncate_for_message
 from ops.lists.tables.table_detection import find_first_multi_cell_row, find_titles, select_tables, titles_of
-from ops.lists.values.meanings import NOTHING, ValueMeaning
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import TABLES_MAX
 

@@ -8,6 +8,20 @@ from dataclasses import replace
 from typing import Final
 
 from ops.lists.ambiguous_columns import choose_faculty_column
+from ops.lists.answers.column_meanings import ColumnMeanings, with_meanings
+from ops.lists.answers.kept_tables import (
+    has_times,
+    identifying_roles,
+    suggest_roles,
+)
+from ops.lists.answers.list_header import KeptAnswers, ListHeader
+from ops.lists.answers.meanings import (
+    NOTHING,
+    OTHER_VALUES,
+    TEXT,
+    UNDECIDED,
+    ValueMeaning,
+)
 from ops.lists.courses.sections import detect_time_columns
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import InvalidImportFile
@@ -39,21 +53,7 @@ from ops.lists.tables.columns import (
     UNUSED_OR_STATUS,
 )
 from ops.lists.tables.table_detection import DetectedTable, find_table
-from ops.lists.times.row_dates import RowDates
-from ops.lists.values.column_meanings import ColumnMeanings, with_meanings
-from ops.lists.values.kept_tables import (
-    has_times,
-    identifying_roles,
-    suggest_roles,
-)
-from ops.lists.values.list_header import KeptAnswers, ListHeader
-from ops.lists.values.meanings import (
-    NOTHING,
-    OTHER_VALUES,
-    TEXT,
-    UNDECIDED,
-    ValueMeaning,
-)
+from ops.lists.times.date_cells import RowDates
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import (
     has_answers,
@@ -199,8 +199,8 @@ def merge_answers(
             disputed_keys.append(key)
             roles[key] = ""
             table.pop(key, None)
-    former = [names for each in found for names in (identifying_roles(each.table), *each.earlier_tables)]
-    earlier_tables = [names for names in former if names != identifying_roles(table)]
+    known_tables = [names for each in found for names in (identifying_roles(each.table), *each.earlier_tables)]
+    earlier_tables = [names for names in known_tables if names != identifying_roles(table)]
     return KeptAnswers(roles=roles, meanings=merged, table=table, earlier_tables=earlier_tables), disputed_keys
 
 
