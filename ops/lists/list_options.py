@@ -8,6 +8,7 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from ops.lists.answers.meanings import ValueMeaning
+from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import Times
@@ -62,8 +63,27 @@ class TermDetails(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ListOptions:
-    """The arguments of `read_requests`.
+    """How `read_list` reads a file.
 
+    faculties: Faculty names by id.
+    faculty_id: The faculty of rows that do not name one.
+    columns: The fields in column order, overriding the header (`faculty,program,-,seats`).
+    sheets: The sheets to read together. By default, the longest sheet with a program column is read.
+    apart: Make each row with meeting times a separate request, instead of one room for all meetings of a section.
+    first_day: The first day of the term, needed to convert dates to term weeks if it has no calendar.
+    details: What is known about the term. Cross-listed sections that already share a request are combined again.
+    cross_listing: Whether to look for cross-listed sections.
+    by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
+    rooms_and_instructors: By line, for a table without such columns. They only tell parallel classes apart.
+    dividing_rooms: By line, for such a table, the rooms of the rows whose sections are to be divided by room.
+    duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
+    saved_answers: The answers of earlier imports, or None if the log cannot keep any.
+    keeps_titles: Whether the log's format level allows answers to be kept with their list's titles.
+    keeps_tables: Whether it allows the whole table of columns to be kept.
+
+    `read_with_answers` sets the remaining fields:
+
+    meanings, kept_meanings: The meanings of values that the user gives now, and gave in earlier imports.
     roles: As in `find_table`.
     earlier_tables: The `identifying_roles` of the tables with which its rows may have been booked.
     stated_fields: What the list states through meanings that it no longer has. See `ImportedRequest.stated`.
@@ -71,17 +91,21 @@ class ListOptions:
 
     term: str
     faculties: Mapping[int, str]
-    faculty_id: int | None
-    columns: str | None
-    sheets: Sequence[str]
-    apart: bool
-    first_day: date | None
-    duration: int | None
-    details: TermDetails
-    cross_listing: bool
+    faculty_id: int | None = None
+    columns: str | None = None
+    sheets: Sequence[str] = ()
+    apart: bool = False
+    first_day: date | None = None
+    duration: int | None = None
+    details: TermDetails = field(default_factory=TermDetails)
+    cross_listing: bool = True
     by_room: bool = False
     rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None
     dividing_rooms: Mapping[int, Sequence[str]] | None = None
+    saved_answers: Sequence[ImportAnswersSaved] | None = None
+    keeps_titles: bool = True
+    keeps_tables: bool = False
+
     meanings: Sequence[ValueMeaning] = ()
     kept_meanings: Sequence[ValueMeaning] = ()
     roles: Mapping[str, str] = field(default_factory=dict)

@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import date
 from functools import cache, partial
 from itertools import chain
 from typing import Final, NamedTuple
@@ -68,7 +67,6 @@ from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_columns import unused_date_warnings
 from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
 from ops.lists.times.schedule_columns import unused_days, unused_times
-from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.domain.requested_dates import week_numbering_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import listed_section_names
@@ -80,60 +78,20 @@ _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|noon|\b(?:a|to|bis)
 _RELEVANT_WORDS: Final = SECTIONS.all_words | DESCRIPTIVE_WORDS
 
 
-def read_requests(
-    data: bytes | DecodedFile,
-    term: str,
-    faculties: Mapping[int, str],
-    *,
-    faculty_id: int | None = None,
-    columns: str | None = None,
-    sheets: Sequence[str] = (),
-    apart: bool = False,
-    first_day: date | None = None,
-    details: TermDetails | None = None,
-    cross_listing: bool = True,
-    by_room: bool = False,
-    rooms_and_instructors: Mapping[int, tuple[str, str]] | None = None,
-    dividing_rooms: Mapping[int, Sequence[str]] | None = None,
-    duration: int | None = None,
-    answers: Answers | None = None,
-    saved_answers: Sequence[ImportAnswersSaved] | None = None,
-    keeps_titles: bool = True,
-    keeps_tables: bool = False,
-) -> RequestImport:
+def read_list(data: bytes | DecodedFile, options: ListOptions, answers: Answers | None = None) -> RequestImport:
     """Read requests from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of requests.
 
-    faculties: Faculty names by id.
-    faculty_id: The faculty of rows that do not name one.
-    columns: The fields in column order, overriding the header (`faculty,program,-,seats`).
-    sheets: The sheets to read together. By default, the longest sheet with a program column is read.
-    apart: Make each row with meeting times a separate request, instead of one room for all meetings of a section.
-    first_day: The first day of the term, needed to convert dates to term weeks if it has no calendar.
-    details: What is known about the term. Cross-listed sections that already share a request are combined again.
-    cross_listing: Whether to look for cross-listed sections.
-    by_room: Divide every section by its named rooms, which saves `with_named_rooms` a second reading.
-    rooms_and_instructors: By line, for a table without such columns. They only tell parallel classes apart.
-    dividing_rooms: By line, for such a table, the rooms of the rows whose sections are to be divided by room.
-    duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
-    answers: What the user says that columns and values mean.
-    saved_answers: The answers of earlier imports, or None if the log cannot keep any.
-    keeps_titles: Whether the log's format level allows answers to be kept with their list's titles.
-    keeps_tables: Whether it allows the whole table of columns to be kept.
+    `answers` are the roles and meanings that the user gives to columns and values.
     """
-    details = details or TermDetails()
-    if details.calendar is not None:
-        if first_day is not None and details.calendar.week_of(first_day) != 1:
-            raise InvalidImportFile(Diagnostic("other_first_day", (str(first_day), str(details.calendar.first))))
-        first_day = details.calendar.first
-    options = ListOptions(
-        term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing, by_room
-    )
-    options = replace(options, rooms_and_instructors=rooms_and_instructors, dividing_rooms=dividing_rooms)
-    source, previous_rooms = split_result_columns(read_candidate_tables(data) if isinstance(data, bytes) else data)
+    calendar = options.details.calendar
+    if calendar is not None:
+        if options.first_day is not None and calendar.week_of(options.first_day) != 1:
+            raise InvalidImportFile(Diagnostic("other_first_day", (str(options.first_day), str(calendar.first))))
+        options = replace(options, first_day=calendar.first)
+    decoded_file = read_candidate_tables(data) if isinstance(data, bytes) else data
+    source, previous_rooms = split_result_columns(decoded_file)
     read = partial(_read_with_advice, source, previous_rooms=previous_rooms)
-    return read_with_answers(
-        source, options, answers or Answers(), saved_answers, read, keeps_titles=keeps_titles, keeps_tables=keeps_tables
-    )
+    return read_with_answers(source, options, answers or Answers(), read)
 
 
 def _read_with_advice(

@@ -7,7 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from ops.services.imports.list_import import ListImport
 from ops.services.imports.section_import import SectionsToImport
 from ops.services.imports.section_list_parser import Section, parse_section_list
@@ -45,7 +46,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
         table.writeheader()
         table.writerows(rows)
     faculties = api.cluster.config.faculty_names()
-    from_file = read_requests(file.read_bytes(), writer.term, faculties)
+    from_file = read_list(file.read_bytes(), ListOptions(writer.term, faculties))
     from_rows = parse_section_list(
         [Section(**fields) for fields in rows], writer.term, faculties, TermDetails()
     ).parsed_file

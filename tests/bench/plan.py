@@ -50,7 +50,8 @@ from typing import Final, NamedTuple
 import click
 
 from ops.config.catalog_file import load_catalog
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import BUILDINGS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, slots
@@ -115,7 +116,9 @@ def bench(directory: Path) -> None:
 
 def _read(directory: Path, name: str) -> Scenario:
     """Read a list of sections without their room preferences, which would reveal the rooms that they really had."""
-    requests = read_requests((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).requests
+    requests = read_list(
+        (directory / f"{name}.csv").read_bytes(), ListOptions("bench", {1: "Faculty"}, faculty_id=1)
+    ).requests
     courses: dict[str, int] = {}
     sections = [
         Section(

@@ -27,7 +27,8 @@ from ops.commands.terminal.output import output_option, print_rows
 from ops.config.catalog_file import create_configured_machine
 from ops.config.directory import load_next_start_config
 from ops.lab.scratch_directory import find_free_base_port
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.log.reader import replay_committed_events
 from ops.services.imports.import_preview import YOUNG_OBJECTS_MAX, preview_import
 from ops.services.imports.import_results import ImportReport
@@ -74,7 +75,7 @@ def _with_details(text: str) -> str:
 
 def _fill(config: ClusterConfig, file: Path) -> None:
     """Write logs in which the file has been imported."""
-    rows = read_requests(file.read_bytes(), config.term, config.faculty_names()).requests
+    rows = read_list(file.read_bytes(), ListOptions(config.term, config.faculty_names())).requests
     program_ids: dict[str, int] = {}
 
     def request(number: int) -> Reserve:
@@ -107,7 +108,7 @@ def _wait_for_snapshots(api: Api) -> None:
 def _compare(api: Api, file: Path) -> dict[str, Any]:
     """Measure only the comparison and the results, with the list and the state already in memory."""
     config = api.cluster.config
-    parsed_file = read_requests(file.read_bytes(), config.term, config.faculty_names())
+    parsed_file = read_list(file.read_bytes(), ListOptions(config.term, config.faculty_names()))
     state = replay_committed_events(config.servers[0].data, Fold([create_configured_machine(config)]))
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     start_s = time.process_time()

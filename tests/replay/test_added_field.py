@@ -12,7 +12,8 @@ from pathlib import Path
 import msgpack
 
 from es.log.snapshot import catch_up
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.domain import requirements
 from projections.rooms.history.store import RequestHistory
 from tests.replay.kept_logs import open_stored_log, stored_log_names, summarize
@@ -29,7 +30,7 @@ print(json.dumps([module.Requirements._fields[-1], fingerprints()]))
 
 def fingerprints():
     """Return the digests of each stored log's state, export and history, and the ids of imported rows."""
-    imported = read_requests(ROWS, "2026-2", {1: "F"}, faculty_id=1)
+    imported = read_list(ROWS, ListOptions("2026-2", {1: "F"}, faculty_id=1))
     rows = (*imported.requests, *imported.with_combined_sections(imported.combinable_listings).requests)
     values = {"ids": [row.transaction_id for row in rows]}
     for name in stored_log_names():

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from es.machine import Accepted
 from ops.lists.answers.meanings import Answers, parse_value_option
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.commands import (
     Amendment,
     CorrectPlacements,
@@ -42,7 +43,7 @@ def requirements_with_meanings():
     values = "Type:P=lab", "Pattern:Odd=weeks:1,3,5", "Course:Art=text:Drawing"
     answers = Answers(tuple(map(parse_value_option, values)))
     text = b"Course,Type,Pattern,Hours\nArt,P,Odd,Th 8-10\n"
-    [request] = read_requests(text, TERM, {1: "F1"}, faculty_id=1, answers=answers).requests
+    [request] = read_list(text, ListOptions(TERM, {1: "F1"}, faculty_id=1), answers).requests
     origin = Origin.of(request.fit)._replace(meanings=request.meanings, sources=request.sources)
     return request.fit._replace(origin=origin.to_stored())
 

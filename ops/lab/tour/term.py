@@ -11,7 +11,8 @@ from importlib import resources
 from typing import Any, Final, NamedTuple
 
 from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.commands import Amendment, Change
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.meeting_times import DAYS, parse_meeting_times
@@ -85,7 +86,8 @@ class InventedTerm:
         self.last = self.first + timedelta(weeks=WEEKS, days=-1)
         # The sections are read as an import would read them, so that importing the changed list recognizes them.
         planned = list(_plan_sections())
-        imported = read_requests(_format_course_list(planned).encode(), name, faculty_names, cross_listing=False)
+        options = ListOptions(name, faculty_names, cross_listing=False)
+        imported = read_list(_format_course_list(planned).encode(), options)
         self.sections = [
             section._replace(transaction_id=request.transaction_id, requirements=request.requirements)
             for section, request in zip(planned, imported.requests, strict=True)

@@ -81,26 +81,22 @@ def read_with_answers(
     source: DecodedFile,
     options: ListOptions,
     answers: Answers,
-    saved: Sequence[ImportAnswersSaved] | None,
     read: Callable[[ListOptions], RequestImport],
-    *,
-    keeps_titles: bool,
-    keeps_tables: bool,
 ) -> RequestImport:
-    """Call `read` with the given and the kept answers. `saved` is None if the log cannot keep any."""
-    if not (saved or any(answers) or keeps_tables):
+    """Call `read` with the given and the kept answers."""
+    if not (options.saved_answers or any(answers) or options.keeps_tables):
         return _with_name_note(read(options))
-    known, options = _collect_answers(source, options, answers, saved or (), keeps_tables=keeps_tables)
+    known, options = _collect_answers(source, options, answers)
     table_options, table_notes = _choose_table(source, options, known)
     reading = _read_with_table(read, options, table_options, table_notes, known)
     notes = _describe_answers(reading, options, known)
-    if saved is None or (not keeps_tables and any(role in _TABLE_ROLES for role in known.given_roles.values())):
+    if options.saved_answers is None or (
+        not options.keeps_tables and any(role in _TABLE_ROLES for role in known.given_roles.values())
+    ):
         notes.insert(0, Diagnostic("answers_not_kept"))
     change = None
-    if saved is not None and reading.result.requests:
-        change = _decide_what_to_keep(
-            source, options, known, reading, keeps_titles=keeps_titles, keeps_tables=keeps_tables
-        )
+    if options.saved_answers is not None and reading.result.requests:
+        change = _decide_what_to_keep(source, options, known, reading)
     if change is not None and (any(answers) or not change.tables):
         notes.append(Diagnostic("saves_answers" if has_answers(change) else "drops_answers"))
     return replace(reading.result, answer_notes=notes, answers_to_save=change)
@@ -146,16 +142,13 @@ def _collect_answers(
     source: DecodedFile,
     options: ListOptions,
     answers: Answers,
-    saved: Sequence[ImportAnswersSaved],
-    *,
-    keeps_tables: bool,
 ) -> tuple[_KnownAnswers, ListOptions]:
     """Return the answers about a list, and the options with their meanings."""
     header = ListHeader(source, options.sheets)
     given_roles = {value_key(name): role for name, role in answers.roles}
-    if not keeps_tables:
+    if not options.keeps_tables:
         given_roles |= {key: UNUSED_OR_STATUS for key, role in given_roles.items() if role == IGNORED}
-    records = [record for record in saved if ROOM_LISTS not in record.faculty_ids]
+    records = [record for record in options.saved_answers or () if ROOM_LISTS not in record.faculty_ids]
     found, tables = find_kept_answers(source, options, header, records, given_roles)
     earlier, disputed_keys = merge_answers(found, tables, header)
     kept = KeptAnswers() if answers.forgets else earlier
@@ -271,18 +264,15 @@ def _decide_what_to_keep(
     options: ListOptions,
     known: _KnownAnswers,
     reading: _Reading,
-    *,
-    keeps_titles: bool,
-    keeps_tables: bool,
 ) -> ImportAnswersSaved | None:
     """Return the record that the import must log, or None if the kept answers stay as they are."""
     header, answers, found, earlier = known.header, known.answers, known.found, known.earlier
     result, kept = reading.result, reading.kept
-    keeps_titles = keeps_titles and header.has_titles and any(column.title for column in result.columns)
+    keeps_titles = options.keeps_titles and header.has_titles and any(column.title for column in result.columns)
     kept = kept._replace(meanings=[*result.meanings, *known.waiting])
     # Filing the answers under the earlier list's digest replaces that list's.
     record = ImportAnswersSaved(found[0].record.header if found else header.digest, ())
-    if keeps_tables and keeps_titles:
+    if options.keeps_tables and keeps_titles:
         withdrawn_keys = {*reading.passed_on, *known.given_roles} & reading.missing_roles.keys()
         lost_keys = {
             key for key, role in reading.missing_roles.items() if role and not kept.roles[key]
@@ -309,9 +299,7 @@ def _decide_what_to_keep(
         record = ImportAnswersSaved(digest, tuple(sorted(known.faculty_ids.intersection(own.record.faculty_ids))))
         kept = kept._replace(meanings=own.meanings)
     kept = kept._replace(record=record)
-    change = _record_to_save(
-        source, reading.options, header if keeps_titles else None, kept, answers, result, keeps_tables
-    )
+    change = _record_to_save(source, reading.options, header if keeps_titles else None, kept, answers, result)
     if not are_within_limits(change):
         if not any(answers):  # a list that could be imported without a table still can
             return None
@@ -353,7 +341,6 @@ def _record_to_save(
     kept: KeptAnswers,
     answers: Answers,
     result: RequestImport,
-    keeps_tables: bool,
 ) -> ImportAnswersSaved:
     """Return `kept.record` with the answers with which a list was read, and its titles unless `header` is None."""
     # The answers also concern the faculties whose rows are all skipped or unclear.
@@ -364,13 +351,13 @@ def _record_to_save(
     columns = (options.columns or "") if answers.keeps_columns else kept.columns
     if header is None:
         columns = format_columns_option(result.columns) if answers.roles else columns
-        if not keeps_tables:
+        if not options.keeps_tables:
             columns = ",".join(IGNORED if role.strip() in _TABLE_ROLES else role for role in columns.split(","))
         meanings = tuple((answer.column, answer.value, answer.meaning) for answer in result.meanings)
         return record._replace(columns=columns, meanings=meanings)
     roles = kept.roles | (header.roles_of(columns) if columns else {})
     roles |= {value_key(name): role for name, role in answers.roles}
-    if not keeps_tables:
+    if not options.keeps_tables:
         older_roles = {UNUSED_OR_STATUS: IGNORED, **dict.fromkeys(_TABLE_ROLES, "")}
         roles = {key: older_roles.get(role, role) for key, role in roles.items()}
     record = record._replace(lists_exams=lists_exams(table, options, kept.table))

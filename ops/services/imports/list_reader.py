@@ -11,8 +11,9 @@ from typing import NamedTuple
 from nodes.config.cluster import ClusterConfig
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.tables import DecodedFile, read_candidate_tables
+from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import SECTIONS
-from ops.lists.requests import RequestImport, TermDetails, read_requests
+from ops.lists.requests import RequestImport, TermDetails, read_list
 from ops.lists.tables.table_detection import select_tables
 from ops.services.imports.export_matching import read_export_rows
 from ops.services.imports.log_access import ImportLog
@@ -24,7 +25,7 @@ from projections.rooms.history.store import RequestHistory
 
 
 class ReadOptions(NamedTuple):
-    """The options with which a file is read. See `read_requests`."""
+    """The options with which a file is read. See `ListOptions`."""
 
     faculty_id: int | None = None
     columns: str | None = None
@@ -71,12 +72,9 @@ class ListReader(NamedTuple):
     ) -> RequestImport:
         """Read a file. Raises InvalidImportFile."""
         source = read_candidate_tables(data) if isinstance(data, bytes) else data
-        read = partial(
-            read_requests,
-            source,
+        list_options = ListOptions(
             self.term,
             faculties,
-            answers=answers,
             details=self.details,
             saved_answers=self.saved_answers,
             keeps_titles=self.keeps_titles,
@@ -85,6 +83,7 @@ class ListReader(NamedTuple):
             by_room=by_room,
             **options._asdict(),
         )
+        read = partial(read_list, source, list_options, answers)
         export = self._find_own_export(source, options, answers or Answers())
         return read() if export is None else replace(export.to_import(read), file_sha256=source.sha256)
 

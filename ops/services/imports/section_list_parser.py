@@ -22,9 +22,10 @@ from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, Table
 from ops.lists.files.workbook import ROWS_MAX
+from ops.lists.list_options import ListOptions
 from ops.lists.request_import import with_first_preference, with_named_room
 from ops.lists.request_rows import CROSS_LISTING, DATES, INSTRUCTOR
-from ops.lists.requests import RequestImport, TermDetails, read_requests
+from ops.lists.requests import RequestImport, TermDetails, read_list
 from ops.lists.tables.cells import is_placeholder
 from ops.lists.times.time_parser import mentions_time
 from ops.services.bookings.times import parse_dated_spans
@@ -370,8 +371,7 @@ def _parse_rows_as_table(
     given = {
         line: (cell_text(row.room), cell_text((row.details or {}).get(INSTRUCTOR))) for line, row in enumerate(rows, 1)
     }
-    parsed_file = read_requests(
-        source,
+    options = ListOptions(
         term,
         faculties,
         columns=",".join(columns),
@@ -379,6 +379,7 @@ def _parse_rows_as_table(
         rooms_and_instructors=given,
         dividing_rooms=dividing_rooms,
     )
+    parsed_file = read_list(source, options)
     return parsed_file.with_combined_sections(parsed_file.combinable_listings)
 
 

@@ -7,7 +7,8 @@ from datetime import date
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from projections.rooms.domain.term_calendar import TermCalendar
 from tests.unit.imports.test_exam_lists import read, results, warnings
@@ -186,16 +187,16 @@ def test_part_of_the_term_is_shown_among_the_values(title, whole_term, part):
 @pytest.mark.parametrize("cells", ["〃;〃;〃", "'';Lab;02", "EE;Circuits;”", '"""";"""";01'])
 def test_ditto_mark_makes_its_row_unclear(cells):
     text = f"Subject;Course;Section;Hours\nEE;Fields;01;Tu 10-12\n{cells};Th 10-12\n"
-    imported = read_requests(text.encode(), "2030-2", {1: "Engineering"}, faculty_id=1)
+    imported = read_list(text.encode(), ListOptions("2030-2", {1: "Engineering"}, faculty_id=1))
     assert hours_or_errors(imported) == ["TU 10:00-12:00", "ditto"]
 
 
-def read_list(text):
-    return read_requests(text.encode(), "2030-2", {1: "Science"}, faculty_id=1)
+def read_csv_list(text):
+    return read_list(text.encode(), ListOptions("2030-2", {1: "Science"}, faculty_id=1))
 
 
 def test_row_with_an_unquoted_separator_gets_a_warning():
-    imported = read_list("Hours,Course,Section\nMo 8-10,Art, Law and Society,01\nTu 8-10,Art,01,\n")
+    imported = read_csv_list("Hours,Course,Section\nMo 8-10,Art, Law and Society,01\nTu 8-10,Art,01,\n")
     assert [(note.code, note.lines) for note in imported.notes] == [("extra_cells", (2,))]
 
 
@@ -210,4 +211,4 @@ def test_row_with_an_unquoted_separator_gets_a_warning():
 )
 def test_ignored_column_of_further_meetings_gets_a_warning(title, cells, expected):
     rows = "".join(f"Art,{section},Mo 8-10,{cell}\n" for section, cell in zip("ABC", cells, strict=True))
-    assert warnings(read_list(f"Course,Section,Hours,{title}\n{rows}")) == expected
+    assert warnings(read_csv_list(f"Course,Section,Hours,{title}\n{rows}")) == expected

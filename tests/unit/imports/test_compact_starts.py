@@ -4,7 +4,8 @@ import pytest
 
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import hour_texts
 
 HEADER = "Course,Students,Day,Start,Duration\n"
@@ -13,8 +14,8 @@ HOURS = ["MO 09:30-11:00", "TU 09:30-10:30", "WE 14:00-14:45"]
 CHOSEN = Answers(roles=[("Start", "from")])
 
 
-def read(text, **options):
-    return read_requests(text.encode(), "T", {1: "Arts"}, faculty_id=1, **options)
+def read(text, answers=None, **options):
+    return read_list(text.encode(), ListOptions("T", {1: "Arts"}, faculty_id=1, **options), answers)
 
 
 def hours(parsed):

@@ -7,7 +7,8 @@ from datetime import date, timedelta
 import pytest
 
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, format_time_of_day, meetings
 from projections.rooms.domain.term_calendar import TermCalendar
 
@@ -17,7 +18,7 @@ FALL = TermCalendar(date(2030, 9, 2), date(2030, 12, 20))
 def read(titles, *rows, calendar=FALL, time_zone=None, **options):
     text = "\n".join([f"Course;{titles}", *(f"C{number};{row}" for number, row in enumerate(rows))])
     details = TermDetails(calendar, time_zone=time_zone)
-    return read_requests(text.encode(), "2030-2", {1: "Science"}, faculty_id=1, details=details, **options)
+    return read_list(text.encode(), ListOptions("2030-2", {1: "Science"}, faculty_id=1, details=details, **options))
 
 
 def meetings_of(requirements):

@@ -6,7 +6,8 @@ import pytest
 
 from es.name_validation import is_name
 from ops.lists.files.diagnostics import WARNINGS
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from ops.lists.rooms import read_rooms
 from ops.lists.tables.columns import format_columns_option
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX
@@ -18,7 +19,9 @@ UNIQUE_ROOMS = "Building,Room,Seats\nNORTH,101,40\nSOUTH,S-2,50\n"
 def read(*lines, rooms=ROOMS, **options):
     details = TermDetails(None, read_rooms(rooms.encode()).catalog)
     data = "\n".join(lines).encode()
-    return read_requests(data, "2026-2", {1: "Science", 2: "Arts"}, **{"faculty_id": 1, "details": details} | options)
+    return read_list(
+        data, ListOptions("2026-2", {1: "Science", 2: "Arts"}, **{"faculty_id": 1, "details": details} | options)
+    )
 
 
 def details(imported):

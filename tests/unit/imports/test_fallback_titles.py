@@ -4,13 +4,14 @@ import pytest
 
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from tests.unit.imports.files import workbook
 
 
 def courses(data, *roles):
-    parsed = read_requests(data, "T", {1: "Arts"}, faculty_id=1, answers=Answers(roles=roles))
+    parsed = read_list(data, ListOptions("T", {1: "Arts"}, faculty_id=1), Answers(roles=roles))
     return [request.program for request in parsed.requests]
 
 

@@ -7,7 +7,8 @@ from datetime import date
 import msgspec
 import pytest
 
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.section_list_parser import SectionList, parse_section_list
@@ -27,7 +28,7 @@ def text_of(rows, header=HEADER):
 
 
 def read(text, **options):
-    return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=DETAILS, **options)
+    return read_list(text.encode(), ListOptions(TERM, FACULTIES, faculty_id=1, details=DETAILS, **options))
 
 
 def lines(imported):

@@ -12,15 +12,16 @@ from ops.commands.rooms.options.import_files import refuse_file
 from ops.errors import OperationError
 from ops.lists.answers.meanings import Answers, parse_column_option
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
+from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import ROLES
-from ops.lists.requests import read_requests
+from ops.lists.requests import read_list
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts
 
 
 def read(text, *roles, **options):
     answers = Answers(roles=[parse_column_option(role, ROLES) for role in roles])
     options = {"faculty_id": 1, "first_day": date(2030, 9, 2)} | options
-    return read_requests(text.encode(), "2030-2", {1: "Science"}, answers=answers, **options)
+    return read_list(text.encode(), ListOptions("2030-2", {1: "Science"}, **options), answers)
 
 
 def refusal(text, *roles, **options):

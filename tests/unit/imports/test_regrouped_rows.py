@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -19,7 +20,8 @@ def superseded(first_csv, second_csv):
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     old_requests, new_requests = (
-        read_requests(text.encode(), TERM, FACULTIES, faculty_id=1).requests for text in (first_csv, second_csv)
+        read_list(text.encode(), ListOptions(TERM, FACULTIES, faculty_id=1)).requests
+        for text in (first_csv, second_csv)
     )
     for request in old_requests:
         driver.do(Reserve(request.transaction_id, 1, "Science", 1, request.program, TERM, 1, 0, fit=request.fit))

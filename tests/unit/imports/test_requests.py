@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import RequestImport, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import RequestImport, read_list
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.preview import ImportedRequest
 from tests.unit.imports.files import workbook
@@ -18,7 +19,7 @@ HEADER = "Facultad;Código;Asignatura;Nº de aulas;Laboratorios;Estudiantes;Requ
 
 
 def read(text: str, term: str = "2026-1", **options: Any) -> RequestImport:
-    return read_requests(text.encode(), term, FACULTIES, **options)
+    return read_list(text.encode(), ListOptions(term, FACULTIES, **options))
 
 
 def request_fields(request: ImportedRequest) -> tuple[object, ...]:
@@ -79,12 +80,12 @@ def test_invalid_rows_are_reported_with_their_line_numbers() -> None:
 def test_sheet_name_selects_the_faculty_unless_one_is_given() -> None:
     header = ["Programa", "Aulas"]
     file = workbook([header, ["Física", 2]], [header, ["Piano", 1]], names="Ingeniería,Artes")
-    result = read_requests(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"])
+    result = read_list(file, ListOptions("2026-1", FACULTIES, sheets=["Ingeniería", "Artes"]))
     assert [request_fields(request) for request in result.requests] == [
         (1, "Física", 2, 0, None),
         (2, "Piano", 1, 0, None),
     ]
-    result = read_requests(file, "2026-1", FACULTIES, sheets=["Ingeniería", "Artes"], faculty_id=2)
+    result = read_list(file, ListOptions("2026-1", FACULTIES, sheets=["Ingeniería", "Artes"], faculty_id=2))
     assert [request.faculty_id for request in result.requests] == [2, 2]
 
 
@@ -93,7 +94,7 @@ def test_code_that_a_spreadsheet_converted_to_a_date_is_an_error() -> None:
         sheet.write_datetime(1, 0, datetime(2026, 3, 10), book.add_format({"num_format": "mmm-yy"}))  # noqa: DTZ001
 
     file = workbook([["Código", "Asignatura"], ["", "Física"], ["CIT1", "Química"]], change=write_date)
-    result = read_requests(file, "2026-1", FACULTIES, faculty_id=1)
+    result = read_list(file, ListOptions("2026-1", FACULTIES, faculty_id=1))
     assert [str(problem).partition(":")[::2] for problem in result.problems] == [
         ("line 2", " code is a date, 2026-03-10: format the column as text, and type it again")
     ]
@@ -121,5 +122,13 @@ def test_request_keeps_the_transaction_id_of_earlier_releases() -> None:
 
 def test_a_section_keeps_the_transaction_id_of_earlier_releases():
     data = b"Course,Group,Students,Hours,Weeks\nArt,01,30,Mo 8-10,1-7\n"
-    [request] = read_requests(data, "2025-2", {1: "Science"}, faculty_id=1).requests
+    [request] = read_list(data, ListOptions("2025-2", {1: "Science"}, faculty_id=1)).requests
     assert request.transaction_id == "70592323-9f13-54cf-a4c0-f711389ffd02"
+
+
+def test_read_requests_of_earlier_releases_takes_separate_options() -> None:
+    from nodes.imports.requests import read_requests
+
+    text = "program,seats\nChoir,30\n"
+    result = read_requests(text.encode(), "2026-1", FACULTIES, faculty_id=2, details=None, answers=None)
+    assert result.requests == read(text, faculty_id=2).requests

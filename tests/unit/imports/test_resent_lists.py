@@ -8,6 +8,7 @@ from unittest.mock import patch
 import pytest
 
 from ops.lists import requests
+from ops.lists.list_options import ListOptions
 from ops.services.imports.list_import import with_list_choices
 from ops.services.imports.term_for_import import term_details
 from tests.laws.campus import opened_campus, run_command
@@ -22,7 +23,7 @@ LAW = "Law,A,Tu 8-10,plain\nLaw,A,Th 8-10,large\n"
 
 def programs(registrar, text, faculty_id=1, list_name=""):
     details = term_details(registrar.history, None, TERM, list_name)
-    imported = requests.read_requests(text.encode(), TERM, FACULTIES, faculty_id=faculty_id, details=details)
+    imported = requests.read_list(text.encode(), ListOptions(TERM, FACULTIES, faculty_id=faculty_id, details=details))
     return [request.program for request in imported.requests]
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from ops.lists.rooms import read_rooms
 from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
 from projections.rooms.domain.requirements import Requirements
@@ -17,7 +18,7 @@ HEADER = "Course,Section,Hours,Room,Status\n"
 
 
 def read(text, **options):
-    return read_requests(text.encode(), TERM, {1: "Science"}, faculty_id=1, **options)
+    return read_list(text.encode(), ListOptions(TERM, {1: "Science"}, faculty_id=1, **options))
 
 
 def hours(imported):

@@ -8,7 +8,8 @@ from datetime import date
 
 import pytest
 
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.lists.tables.cells import detect_spreadsheet_conversion
 from projections.rooms.domain.meeting_times import DAYS, format_hours_compactly, week_texts
 
@@ -17,7 +18,7 @@ MONDAY = date(2026, 9, 7)
 
 def read(titles, *rows, **options):
     text = "\n".join([f"Course;{titles}", *(row if row[0] == "=" else f"C{n};{row}" for n, row in enumerate(rows))])
-    return read_requests(text.replace("\n=", "\n").encode(), "2026-2", {1: "Science"}, faculty_id=1, **options)
+    return read_list(text.replace("\n=", "\n").encode(), ListOptions("2026-2", {1: "Science"}, faculty_id=1, **options))
 
 
 def results(imported):

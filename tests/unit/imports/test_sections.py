@@ -8,14 +8,15 @@ from typing import Any
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import RequestImport, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import RequestImport, read_list
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY
 from tests.unit.imports.files import workbook
 
 
 def read(text: str, **options: Any) -> RequestImport:
-    return read_requests(text.encode(), "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
+    return read_list(text.encode(), ListOptions("2026-2", {1: "Ingeniería"}, faculty_id=1, **options))
 
 
 def sections(result: RequestImport) -> list[tuple[str, str, str]]:
@@ -124,7 +125,7 @@ def test_meeting_time_that_a_spreadsheet_converted_to_a_date_is_reported() -> No
         sheet.write_datetime(1, 2, date(2026, 10, 8), book.add_format({"num_format": "d-mmm"}))
 
     file = workbook([header, ["Física", "01", "", ""], ["Arte", "01", "", "8:00-10:00"]], change=change)
-    result = read_requests(file, "2026-2", {1: "Ingeniería"}, faculty_id=1)
+    result = read_list(file, ListOptions("2026-2", {1: "Ingeniería"}, faculty_id=1))
     assert [str(remark) for row in result.skipped_rows for remark in row.reasons] == [
         "line 2: Lunes is a date, 2026-10-08: format the column as text, and type it again"
     ]

@@ -10,7 +10,8 @@ import pytest
 from es.name_validation import is_name
 from ops.config.catalog_file import format_catalog_csv, load_catalog
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from ops.text.output_formats import write_csv
 from projections.rooms.domain.catalog import Room
@@ -20,7 +21,7 @@ from tests.unit.imports.test_sections import read, sections
 
 
 def read_file(data, **options):
-    return read_requests(data, "2026-2", {1: "Ingeniería"}, faculty_id=1, **options)
+    return read_list(data, ListOptions("2026-2", {1: "Ingeniería"}, faculty_id=1, **options))
 
 
 def notes(result, code):

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from tests.unit.imports.files import workbook
 from tests.unit.imports.test_sections import read, sections
@@ -51,8 +52,8 @@ def test_merging_rows_that_differ_in_an_unknown_column_is_reported(hours):
 @pytest.mark.parametrize("title", ["College", "Coll Code"])
 def test_college_column_sets_the_faculty_unless_a_faculty_is_given(title):
     data = f"Course,{title},Faculty,Hours\nOptics,Ciencias,Dr. Ruiz,Mo 8-9\n".encode()
-    assert read_requests(data, "T", FACULTIES).requests[0].faculty_id == 2
-    assert read_requests(data, "T", FACULTIES, faculty_id=1).requests[0].faculty_id == 1
+    assert read_list(data, ListOptions("T", FACULTIES)).requests[0].faculty_id == 2
+    assert read_list(data, ListOptions("T", FACULTIES, faculty_id=1)).requests[0].faculty_id == 1
 
 
 def test_faculty_column_that_contains_teacher_names_is_ignored():
@@ -72,7 +73,7 @@ def test_faculty_column_that_contains_teacher_names_is_ignored():
 )
 def test_error_names_the_missing_column(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
-        read_requests(text.encode(), "T", FACULTIES)
+        read_list(text.encode(), ListOptions("T", FACULTIES))
     roles = [column.role for column in raised.value.table.columns]
     assert (raised.value.diagnostic.code, ",".join(roles)) == (code, columns)
 

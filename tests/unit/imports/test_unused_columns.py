@@ -7,7 +7,8 @@ import pytest
 from ops.commands.rooms.options.import_files import read_import_file
 from ops.lists.answers.meanings import Answers
 from ops.lists.files.diagnostics import WARNINGS, InvalidImportFile
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.lists.times.calendar_names import load_all_languages
 from projections.rooms.domain.meeting_times import format_hours_compactly
 from tests.unit.imports.files import workbook
@@ -15,9 +16,9 @@ from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import Registrar
 
 
-def read(data, **options):
+def read(data, answers=None, **options):
     data = data.encode() if isinstance(data, str) else data
-    return read_requests(data, TERM, {1: "Science", 2: "Arts"}, **{"faculty_id": 1} | options)
+    return read_list(data, ListOptions(TERM, {1: "Science", 2: "Arts"}, **{"faculty_id": 1} | options), answers)
 
 
 def hours(imported):

@@ -10,7 +10,8 @@ import pytest
 from ops.commands.rooms.imports.value_output import print_value_summary
 from ops.lists.answers.meanings import Answers, parse_value_option
 from ops.lists.files.diagnostics import InvalidImportFile
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.domain.meeting_times import format_hours_compactly, week_texts
@@ -24,8 +25,8 @@ FALL = TermDetails(TermCalendar(date(2026, 8, 31), date(2026, 12, 18)))
 
 def read(text, *values, saved=(), keeps_columns=False, forgets=False, roles=(), **options):
     answers = Answers(tuple(map(parse_value_option, values)), keeps_columns, forgets, roles)
-    options = {"faculty_id": 1, "details": FALL, "answers": answers, "saved_answers": saved} | options
-    return read_requests(text.encode(), "T", {1: "Science", 2: "Arts"}, **options)
+    options = {"faculty_id": 1, "details": FALL, "saved_answers": saved} | options
+    return read_list(text.encode(), ListOptions("T", {1: "Science", 2: "Arts"}, **options), answers)
 
 
 def shown(imported):

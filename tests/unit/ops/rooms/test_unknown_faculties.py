@@ -1,14 +1,14 @@
 """Reading a list whose faculties the cluster lacks."""
 
 from dataclasses import replace
-from functools import partial
 from unittest.mock import patch
 
 from nodes.config.cluster import single_host_config
 from ops.commands.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.config.cluster_options import ClusterOptions
 from ops.lists.files import tables
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 
 
 def test_a_list_with_new_faculties_is_decoded_once(tmp_path):
@@ -19,6 +19,9 @@ def test_a_list_with_new_faculties_is_decoded_once(tmp_path):
         patch.object(new_faculties, "_used_faculty_ids", return_value=[1]),
         patch.object(tables, "_decode", wraps=tables._decode) as decode,
     ):
-        result = new_faculties.read(partial(read_requests, term="2025-2"), b"faculty,program,rooms\nMusic,Choir,1\n")
+        result = new_faculties.read(
+            lambda data, faculties: read_list(data, ListOptions("2025-2", faculties)),
+            b"faculty,program,rooms\nMusic,Choir,1\n",
+        )
     assert [request.faculty_id for request in result.requests] == [2]
     decode.assert_called_once()

@@ -13,7 +13,8 @@ from python_calamine import CalamineWorkbook
 from xlsxwriter import Workbook
 
 from ops.lists.answers.meanings import Answers, parse_value_option
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequests
 from ops.services.imports.write_back import copy_file_with_rooms
@@ -35,7 +36,9 @@ ALGEBRA = "Algebra,01,30,Mo We 8:00-10:00\n"
 def imported(campus, data, faculty_id=1, **options):
     """Send the requests of a file, and return their transaction ids."""
     data = data.encode() if isinstance(data, str) else data
-    parsed_file = read_requests(data, TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options)
+    parsed_file = read_list(
+        data, ListOptions(TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options)
+    )
     for row in parsed_file.requests:
         send(campus, row.transaction_id, row.program, row.fit, row.faculty_id, row.classrooms)
     return [row.transaction_id for row in parsed_file.requests]
@@ -158,7 +161,7 @@ def test_annotated_csv_escapes_formula_like_room_names_and_converts_to_utf8_if_n
     copy = copy_of(campus, data)
     assert copy.converted_to == "utf-8"
     assert copy.data.decode("utf-8-sig").endswith("Física,01,30,Mo 8:00-10:00,'=Ł1,\n")
-    assert read_requests(copy.data, "next", FACULTIES, faculty_id=1).requests[0].fit.wishes == ("=Ł1",)
+    assert read_list(copy.data, ListOptions("next", FACULTIES, faculty_id=1)).requests[0].fit.wishes == ("=Ł1",)
 
 
 @pytest.mark.slow

@@ -16,7 +16,8 @@ from nodes.rooms.client.routing import SenderIdentity
 from nodes.rooms.client.sender import Sender
 from nodes.rooms.principals import faculty, principal
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.log.logged_settings import logged_settings_from_history
 from ops.services.imports.bulk_submit import BulkSubmission
 from ops.services.imports.errors import ImportInterrupted
@@ -118,9 +119,9 @@ class Registrar:
     def seq(self):
         return self.driver.batches[-1].last_seq
 
-    def read(self, text, **options):
+    def read(self, text, answers=None, **options):
         details = term_details(self.history, None, TERM)
-        return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
+        return read_list(text.encode(), ListOptions(TERM, FACULTIES, faculty_id=1, details=details, **options), answers)
 
     def preview(
         self, rows, header=HEADER, *, cross_listed=False, apart=False, keeps_rooms=False, faculty_ids=None, **options

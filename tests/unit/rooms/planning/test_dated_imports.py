@@ -7,7 +7,8 @@ from uuid import uuid4
 
 import pytest
 
-from ops.lists.requests import TermDetails, read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import TermDetails, read_list
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, SetTermDates, TermChangeResult
 from projections.rooms.domain.meeting_times import parse_meeting_times, parse_week_ranges, weeks_in
 from projections.rooms.domain.periods import Times
@@ -61,7 +62,7 @@ def test_rows_of_one_section_keep_their_different_end_dates(registrar):
 def test_transaction_ids_are_those_of_earlier_releases():
     rows = "Art,A,60,Mo We 8-10,2026-09-02,2026-09-14\nMath,A,60,Mo We 8-10,2026-09-02,2026-12-18"
     details = TermDetails(TermCalendar(date(2026, 8, 31), date(2026, 12, 18)))
-    requests = read_requests((DATED + rows).encode(), TERM, FACULTIES, faculty_id=1, details=details).requests
+    requests = read_list((DATED + rows).encode(), ListOptions(TERM, FACULTIES, faculty_id=1, details=details)).requests
     assert [request.fit.first for request in requests] == ["2026-09-02"] * 2
     released_ids = ["fff1d6dd-b1b1-5eef-ab31-0b2153b67ca7", "8bc03af6-da7b-51df-901c-3e90dd92b17d"]
     assert [request.transaction_id for request in requests] == released_ids

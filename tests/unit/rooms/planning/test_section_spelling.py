@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
@@ -25,7 +26,7 @@ def send():
         inventory, machine = driver.machine.inventory, driver.machine.fresh()
         machine.restore(driver.machine.to_plain())
         preview = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, {1: "Artes"})
-        rows = preview.preview_rows(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, TERM)
+        rows = preview.preview_rows(read_list(data, ListOptions(TERM, {1: "Artes"}, faculty_id=1)).requests, TERM)
         requests = [row.request for row in rows]
         for request in requests:
             program_id = programs.setdefault(request.program, len(programs) + 1)

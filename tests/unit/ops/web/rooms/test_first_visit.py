@@ -10,7 +10,8 @@ import pytest
 
 from ops.cluster.sign_in_codes import create_sign_in_code
 from ops.lists.files.diagnostics import WARNINGS
-from ops.lists.requests import read_requests
+from ops.lists.list_options import ListOptions
+from ops.lists.requests import read_list
 from ops.lists.rooms import read_rooms
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages.administration.first_steps import TRIAL_REQUESTS_MAX
@@ -103,7 +104,7 @@ def test_example_files_import_without_warnings_and_every_section_gets_a_room(
     for url in re.findall(rf'href="(/ejemplos/\w+\.{file_type})"', site.get("/hoy")):
         site.get(url)
         files.append(site.content)
-    rooms, courses = read_rooms(files[0]), read_requests(files[1], TERM, site.config.faculty_names())
+    rooms, courses = read_rooms(files[0]), read_list(files[1], ListOptions(TERM, site.config.faculty_names()))
     assert not [*rooms.problems, *courses.problems, *courses.skipped_rows, *courses.unknown_faculties]
     assert not [note for note in (*rooms.notes, *courses.notes) if note.code in WARNINGS]
     assert course in {request.program for request in courses.requests}
