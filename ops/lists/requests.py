@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
 from itertools import chain
-from typing import Final, NamedTuple
+from typing import Final
 
 from es.name_validation import clean_text
 from ops.lists.answers.column_meanings import without_skipped_rows
@@ -118,7 +118,6 @@ def _read_source(
     if former_keys := find_former_keys(source, options, whole_table, has_hours=has_hours):
         options = replace(options, details=with_new_names(options.details, table, row_parser, former_keys))
     problems = Diagnostics()
-    sections: Sequence[ImportedSection] = ()
     left_out: Sequence[SkippedRow] = ()
     times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
     has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
@@ -131,20 +130,16 @@ def _read_source(
         sections, left_out = _parse_sections(table, rows, row_parser, times_parser, builder, options)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
-        records = [
-            _Record(section.rows, section.parsed_row, section.times_text, section.transaction_id, section.is_parallel)
-            for section in sections
-        ]
     else:
         row_parser.notes.extend(unused_times(table, lacks_ends=False))
-        records = [_Record([row], parsed_row) for row in rows if (parsed_row := row_parser.parse(row, problems))]
-    if not records and not left_out and not problems.all():
+        sections = _parse_rows_without_times(rows, row_parser, problems)
+    if not sections and not left_out and not problems.all():
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
-    _note_repeated_rows(records, row_parser.notes)
+    _note_repeated_rows(sections, row_parser.notes)
     if not has_hours:
-        _note_lost_times(source, options, records, row_parser.notes)
+        _note_lost_times(source, options, sections, row_parser.notes)
 
-    built = _build_requests(table, records, builder, previous_rooms, former_keys, has_hours=has_hours)
+    built = _build_requests(table, sections, builder, previous_rooms, former_keys, has_hours=has_hours)
     result = replace(
         built,
         notes=row_parser.notes.all(),
@@ -155,7 +150,7 @@ def _read_source(
         unknown_faculties=row_parser.unknown_faculties,
         meanings=list(table.meanings.all()) if table.meanings else (),
         skipped_faculty_ids=frozenset(row_parser.faculty_id(row) for row in whole_table.rows if row.meaning.skipped_by),
-        roomless_sections=_find_roomless_sections(table, records, left_out, row_parser),
+        roomless_sections=_find_roomless_sections(table, sections, left_out, row_parser),
     )
     errors = [*result.problems, *result.row_errors]
     columns = summarize_columns(table, _RELEVANT_WORDS, result.notes, errors, builder.unknown_room_cells)
@@ -176,23 +171,27 @@ def _read_source(
     return _apply_cross_listings(result, groups, sections, builder, options.details)
 
 
-class _Record(NamedTuple):
-    """The rows that make one request, the original text of its meeting times, and its id if that is known already."""
-
-    rows: Sequence[Row]
-    parsed_row: ParsedRequestRow
-    times_text: str = ""
-    transaction_id: str = ""
-    is_parallel: bool = False
+def _parse_rows_without_times(
+    rows: Sequence[Row], row_parser: RequestRowParser, problems: Diagnostics
+) -> list[ImportedSection]:
+    """Return a section for each valid row. Rows without meeting times are never merged."""
+    sections = []
+    for row in rows:
+        if parsed_row := row_parser.parse(row, problems):
+            sections.append(ImportedSection((row,), parsed_row, times_text=""))
+    return sections
 
 
 def _find_roomless_sections(
-    table: DetectedTable, records: Sequence[_Record], left_out: Sequence[SkippedRow], row_parser: RequestRowParser
+    table: DetectedTable,
+    sections: Sequence[ImportedSection],
+    left_out: Sequence[SkippedRow],
+    row_parser: RequestRowParser,
 ) -> frozenset[RoomlessSection]:
     """Return the sections of the readable rows that request nothing, such as cancelled and online ones."""
-    requested = {(row.sheet, row.line) for record in records for row in record.rows}
+    requested = {(row.sheet, row.line) for section in sections for row in section.rows}
     unclear = {(row.faculty_id, section_name(row.program, row.group)) for row in left_out}
-    sections = set()
+    roomless = set()
     for row in table.rows:
         if (row.sheet, row.line) in requested:
             continue
@@ -201,36 +200,36 @@ def _find_roomless_sections(
         # A caption or a footer has only one text, which may also be the name of a course.
         is_course = row_parser.program(row) and len({cell for cell in row.cells if cell.strip()}) > 1
         if is_course and (faculty_id, name) not in unclear:
-            sections.add(RoomlessSection(faculty_id, name, table.cell(row, CRN)))
-    return frozenset(sections)
+            roomless.add(RoomlessSection(faculty_id, name, table.cell(row, CRN)))
+    return frozenset(roomless)
 
 
 def _build_requests(
     table: DetectedTable,
-    records: Sequence[_Record],
+    sections: Sequence[ImportedSection],
     builder: RequestBuilder,
     previous_rooms: Mapping[SourceRow, Sequence[str]],
     former_keys: Mapping[SourceRow, Sequence[tuple[int, str]]],
     *,
     has_hours: bool,
 ) -> RequestImport:
-    """Return an import with a request for each record. The caller adds the notes, which building may extend."""
+    """Return an import with a request for each section. The caller adds the notes, which building may extend."""
     requests, typed_times, source_rows, room_choices, unknown_rooms = [], {}, {}, {}, {}
-    for record in records:
-        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed_row)
-        request = builder.build(record.rows, record.parsed_row, transaction_id)
-        positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
+    for section in sections:
+        transaction_id = section.transaction_id or builder.next_id(section.rows, section.parsed_row)
+        request = builder.build(section.rows, section.parsed_row, transaction_id)
+        positions = sorted(chain.from_iterable(map(table.source_rows, section.rows)))
         source_rows[request.transaction_id] = positions
         if keys := {key for position in positions for key in former_keys.get(position, ())}:
             request = request._replace(former_keys=tuple(sorted(keys)))
         if has_hours:
-            typed_times[request.transaction_id] = record.times_text
-            if rooms := builder.named_rooms(record.rows):
+            typed_times[request.transaction_id] = section.times_text
+            if rooms := builder.named_rooms(section.rows):
                 room_choices[request.transaction_id] = rooms
                 request = with_named_room(request, rooms)
-            if unknown := builder.unknown_rooms(record.rows):
+            if unknown := builder.unknown_rooms(section.rows):
                 unknown_rooms[request.transaction_id] = unknown
-            if rooms := builder.preferred_rooms(record.rows):
+            if rooms := builder.preferred_rooms(section.rows):
                 request = with_first_preference(request, rooms)
         requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
     return RequestImport(
@@ -326,9 +325,11 @@ def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: Ro
     return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
 
 
-def _note_lost_times(source: DecodedFile, options: ListOptions, records: Sequence[_Record], notes: Diagnostics) -> None:
+def _note_lost_times(
+    source: DecodedFile, options: ListOptions, sections: Sequence[ImportedSection], notes: Diagnostics
+) -> None:
     """Warn if courses that were imported with meeting times now have an empty column for them."""
-    programs = {(record.parsed_row.faculty_id, record.parsed_row.program) for record in records}
+    programs = {(section.parsed_row.faculty_id, section.parsed_row.program) for section in sections}
     if programs.isdisjoint(options.details.timed_programs):
         return
     with suppress(InvalidImportFile):  # the file is no list of sections
@@ -337,12 +338,12 @@ def _note_lost_times(source: DecodedFile, options: ListOptions, records: Sequenc
             notes.add("lost_times", table.title(indexes[0]))
 
 
-def _note_repeated_rows(records: Sequence[_Record], notes: Diagnostics) -> None:
+def _note_repeated_rows(sections: Sequence[ImportedSection], notes: Diagnostics) -> None:
     seen_rows = set[ParsedRequestRow]()
-    for record in records:
-        if record.parsed_row in seen_rows and not record.is_parallel:
-            notes.add("repeated", rows=record.rows[:1])
-        seen_rows.add(record.parsed_row)
+    for section in sections:
+        if section.parsed_row in seen_rows and not section.is_parallel:
+            notes.add("repeated", rows=section.rows[:1])
+        seen_rows.add(section.parsed_row)
 
 
 def _apply_cross_listings(
