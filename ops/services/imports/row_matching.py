@@ -12,14 +12,16 @@ from typing import NamedTuple
 
 from ops.lists.list_options import ANY_FACULTY
 from ops.services.imports.list_reader import ListReader
+from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import hours_overlap
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.domain.term_calendar import InvalidDates
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.domain.term_calendar import InvalidDates, requested_times
+from projections.rooms.history.store import DENIED, RequestHistory
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
@@ -61,8 +63,12 @@ class TermRequests:
         listed = {**reader.details.listed_bookings}
         listed |= {(ANY_FACULTY, name): bookings for (_, name), bookings in listed.items()}
         self.reader = reader._replace(details=reader.details._replace(booked_parts=parts, listed_bookings=listed))
+        self._query = query
+        self._replaced: set[int] = set()
+        self._past_sections = {section.request: section for section in query.released_sections}
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
         for booking in history.bookings(term):
+            self._replaced.update(replaced.number for replaced in booking.replaced_bookings)
             requirements = booking.requirements
             section = query.section(booking.number)
             request = TermRequest(
@@ -143,11 +149,46 @@ class TermRequests:
                     matched_keys.add((name, request.number))
 
         exact_tests = _was_imported_from_row, _is_identical, _has_same_values, _has_same_times
-        for test in (_has_same_named_room, _has_same_details, *exact_tests, self._has_kept_dates, self._is_rescheduled):
+        for test in (_has_same_named_room, _has_same_details, *exact_tests):
+            assign_matches(test, confirmed=True)
+        # A finished part must not take the request of the part that follows it, as the looser tests would let it.
+        for row, _, candidates in pending_rows:
+            holder = None if row.transaction_id in matched else self._find_holder(row, candidates)
+            if holder is not None:
+                matched[row.transaction_id] = holder
+        for test in (self._has_kept_dates, self._is_rescheduled):
             assign_matches(test, confirmed=True)
         for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
             assign_matches(test, confirmed=False)
         return RowMatches(matched, frozenset(ambiguous))
+
+    def _find_holder(self, row: ImportedRequest, candidates: Sequence[TermRequest]) -> TermRequest | None:
+        """Return the request that has a row's meetings among others, with only those meetings placed.
+
+        Such a row is a finished part of a class, or states a meeting that was rescheduled by hand.
+        """
+        requirements = row.fit or ANY
+        if self.calendar is None or not requirements.hours:
+            return None
+        if any(each.result == DENIED and _has_same_times(row, each) for each in candidates):
+            return None
+        wanted = requested_times(self.calendar, requirements.times)
+        for candidate in reversed(candidates):
+            section = self._query.section(candidate.number) or self._past_sections.get(candidate.number)
+            if section is None or candidate.origin is None or candidate.counts != row.room_counts:
+                continue
+            if candidate.section is None and candidate.number not in self._replaced:
+                continue  # the class was cancelled
+            if candidate.section and wanted.overlaps(Times.of(candidate.origin.times.times)):
+                continue  # another row lists these meetings, so this one is an exam or a parallel class
+            placements = []
+            for room, when in section.placements:
+                if when.times.overlaps(wanted):
+                    placements.append(RoomPlacement(room, when._replace(stored=when.stored & wanted)))
+            if placements and not wanted - union(placement.when.times for placement in placements):
+                fit = section.fit._replace(hours=requirements.hours, weeks=requirements.weeks)
+                return candidate._replace(section=section._replace(fit=fit, placements=placements, unplaced=None))
+        return None
 
     def _candidate_requests(self, row: ImportedRequest) -> Sequence[TermRequest]:
         """Return the requests with a row's name. Cross-listed sections may belong to different faculties."""

@@ -14,6 +14,7 @@ from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.comparison_results import Conflict as Conflict
 from projections.rooms.planning.comparison_results import RowComparison as RowComparison
 from projections.rooms.planning.cross_listed_rows import row_of_booking, without_members
+from projections.rooms.planning.edited_parts import EditedParts
 from projections.rooms.planning.ending_classes import EndingClasses
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -139,6 +140,7 @@ class ListComparison:
             for row, booking in pair_reinterpreted_rows([each.request for each in compared.values()], own, state):
                 compared[row.index] = self._comparer.replace_untimed_row(row, booking)
                 rows.append(row)
+        self._avoid_edited_parts(rows, unpaired, compared)
         self.exchanges: list[Exchange] = []
         self._group_replacements(rows, compared)
         self.missing: list[TermBooking] = []
@@ -176,6 +178,28 @@ class ListComparison:
         if row.origin.is_beside_classes and is_exam(booking.origin) and not self._has_weekly_rows:
             return row.origin.times.hours == booking.origin.times.hours and self._merger.may_change(row, booking)
         return self._merger.may_change(row, booking)
+
+    def _avoid_edited_parts(
+        self, rows: Sequence[ListRow], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]
+    ) -> None:
+        """Update the rows that would book a meeting which another booking of their section already has."""
+        if self._term.calendar is None or self._options.replaces is False:
+            return
+        unlisted = () if self._options.releases_missing else filter(self._pairing.is_from_this_list, unpaired)
+        parts = EditedParts(self._term.calendar, self._options.since, rows, compared, unlisted)
+        for row in rows:
+            comparison = compared[row.index]
+            if (comparison.booking or comparison.conflict) and not comparison.amendment:
+                continue
+            holder = parts.find_past_holder(row)
+            if holder is not None:
+                compared[row.index] = RowComparison(row.request, holder)
+                continue
+            overlapped = parts.find_overlapped(row)
+            if overlapped is not None and not self._comparer.list_overrides_booking(row):
+                compared[row.index] = self._comparer.report_conflict(
+                    row, Conflict.HAND_BOOKING, comparison.former or [overlapped], comparison.changes
+                )
 
     def _match_moved_meetings(
         self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], compared: dict[int, RowComparison]

@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import lru_cache
+from itertools import product
 from typing import TypeAlias
 
 from projections.rooms.commands import Amendment
@@ -91,7 +92,7 @@ class MeetingEdits:
             dropped_weeks.discard(self.calendar.week_of(parse_date(self.since) - timedelta(days=1)))
         moved = set()
         for meeting in self.added:
-            is_overlapped = any(_overlap(meeting, other) for other in regular)
+            is_overlapped = meetings_overlap([meeting], regular)
             if not is_overlapped and self.calendar.week_of(meeting.day) not in dropped_weeks:
                 moved.add(meeting)
         return regular | moved
@@ -168,6 +169,12 @@ def times_after(amendment: Amendment, current: Requirements, calendar: TermCalen
     return current.times
 
 
+def meetings_after(amendment: Amendment | None, current: Requirements, calendar: TermCalendar, since: str) -> Meetings:
+    """Return a booking's coming meetings after an import's amendment, if there is one."""
+    times = times_after(amendment, current, calendar, since) if amendment else current.times
+    return booked_meetings(times, calendar, since)
+
+
 def amend_to_meetings(amendment: Amendment, meetings: Meetings) -> Amendment:
     """Make an amendment give its booking exactly these coming meetings."""
     amendment = amendment._replace(hours=None, weeks=None, first=None, last=None, skips_breaks=None)
@@ -179,8 +186,9 @@ def with_meetings(requirements: Requirements, meetings: Meetings, calendar: Term
     return resolve_dates(without_dates(requirements)._replace(dates=dates), calendar)
 
 
-def _overlap(one: Occurrence, other: Occurrence) -> bool:
-    return one.day == other.day and one.start < other.end and other.start < one.end
+def meetings_overlap(meetings: Iterable[Occurrence], others: Iterable[Occurrence]) -> bool:
+    pairs = product(meetings, others)
+    return any(one.day == other.day and one.start < other.end and other.start < one.end for one, other in pairs)
 
 
 def _weekly_hours(meeting: Occurrence) -> tuple[int, int, int]:

@@ -22,11 +22,11 @@ from projections.rooms.planning.meeting_edits import (
     amend_to_meetings,
     booked_meetings,
     listed_meetings,
-    times_after,
+    meetings_after,
     with_meetings,
 )
 from projections.rooms.planning.regrouping import sections_of
-from projections.rooms.planning.row_changes import ROOM, SEATS, FieldChange
+from projections.rooms.planning.row_changes import ACCOUNTS, ROOM, SEATS, FieldChange
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.planning.unstated_fields import is_exam
@@ -117,12 +117,11 @@ class MovedMeetingMatcher:
         meetings = self._meetings_of(row)
         if comparison.booking is not None:  # what is booked twice already may be a parallel class
             meetings -= booked_meetings(comparison.booking.outcome.hours, self._calendar)
-        is_class_row = row.origin.is_beside_classes or not is_short_event(row.origin.times)
         holders = {}
         for meeting in meetings.intersection(moved):
             booking = moved[meeting]
-            if is_class_row and is_exam(booking.origin):
-                continue  # the class needs its own room beside its moved exam
+            if _are_class_and_exam(row, booking):
+                continue
             if not self._meets(booking, meeting) and any(self._meets(each, meeting) for each in comparison.former):
                 continue  # the meeting was booked twice, and the other one was cancelled
             if booking not in comparison.former and set(row.names).issubset(booking.names):
@@ -149,9 +148,7 @@ class MovedMeetingMatcher:
         return meeting in booked_meetings(booking.outcome.hours, self._calendar)
 
     def _meetings_after(self, amendment: Amendment | None, booking: TermBooking) -> Meetings:
-        current = booking.outcome.fit
-        times = times_after(amendment, current, self._calendar, self._since) if amendment else current.times
-        return booked_meetings(times, self._calendar, self._since)
+        return meetings_after(amendment, booking.outcome.fit, self._calendar, self._since)
 
     def _amend(
         self, comparison: RowComparison, booking: TermBooking, staying: Meetings, leaving: Meetings
@@ -180,4 +177,19 @@ class MovedMeetingMatcher:
             differences.append(FieldChange(SEATS, seats, row.origin.seats))
         if row.origin.room not in ("", *rooms):
             differences.append(FieldChange(ROOM, rooms, (row.origin.room,)))
+        accounts = (row.request.fit or ANY).accounts
+        if not set(accounts).issubset(booking.outcome.fit.accounts) and booking not in self._changing_rows:
+            differences.append(FieldChange(ACCOUNTS, booking.outcome.fit.accounts, accounts))
         return differences
+
+
+def _are_class_and_exam(row: ListRow, booking: TermBooking) -> bool:
+    """Return whether one is a section's class and the other its exam, which need a room each."""
+    if row.origin.is_beside_classes or not is_short_event(row.origin.times):
+        return is_exam(booking.origin)
+    if is_exam(booking.origin):
+        return False
+    # A list of a few dates may also have a class's last meetings, so an exam needs its own booking or title.
+    has_exam_booking = row.booking is not None and is_exam(row.booking.origin)
+    title = dict(row.origin.details).get("title")
+    return has_exam_booking or title not in (None, dict(booking.origin.details).get("title"))

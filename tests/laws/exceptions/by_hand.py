@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.laws.campus import SEATS
+from tests.laws.edits import HOURS
 from tests.laws.exceptions.table import allows
 from tests.laws.free_rooms import WITH_COMPUTERS, free_rooms
 from tests.laws.timetable import ROOM, TIME
@@ -23,6 +24,15 @@ def _(case):
 @allows("effect conflict complete last_list", "the section was booked, released or dismissed by hand")
 def _(case):
     return case.was_decided_by_hand
+
+
+@allows("twice", "--replace lets a row overlap a meeting that was moved by hand")
+def _(case):
+    one, other = case.subject
+    if one.time == other.time and (case.section, *one.time) in case.story.moved:
+        return False  # the row must match that meeting
+    has_edited_times = any(fact.aspect in (TIME, HOURS) for fact, _ in case.edits)
+    return "--replace" in case.options and case.rows[1:] and has_edited_times and not case.shares_room
 
 
 @allows("edits", "a class leaves a room that no longer suits it, or is taken at its new times")

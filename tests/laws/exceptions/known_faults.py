@@ -6,9 +6,7 @@ from itertools import combinations
 
 from projections.rooms.domain.meeting_times import hour_texts
 from tests.laws.course_list import WEEKDAYS
-from tests.laws.edits import HOURS
 from tests.laws.exceptions.table import known_fault
-from tests.laws.timetable import TIME
 
 
 @known_fault("effect", "naming only a class's future instructor again does not bring the handover forward")
@@ -46,12 +44,3 @@ def _(case):
 def _(case):
     are_parallel = case.has_parallel_rows or any(one.time == other.time for one, other in combinations(case.before, 2))
     return case.text.startswith("needless") and case.kind.startswith(("swap", "undo_correction")) and are_parallel
-
-
-@known_fault("twice", "a part that was moved by hand may overlap another part")
-def _(case):
-    one, other = case.subject
-    if one.time == other.time and (case.section, *one.time) in case.story.moved:
-        return False  # the row must match that meeting
-    has_edited_times = any(fact.aspect in (TIME, HOURS) for fact, _ in case.edits)
-    return case.rows[1:] and has_edited_times and not case.shares_room

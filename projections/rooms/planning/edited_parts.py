@@ -1,0 +1,101 @@
+"""Internal: find the meetings that a section's other bookings have although their rows do not list them.
+
+Such meetings were moved by hand, or took place before the row got new hours. A row must not book them a second time.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.series import occurrence_of
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.comparison_results import RowComparison
+from projections.rooms.planning.list_row import ListRow, room_kind
+from projections.rooms.planning.meeting_edits import (
+    Meetings,
+    booked_meetings,
+    listed_meetings,
+    meetings_after,
+    meetings_overlap,
+)
+from projections.rooms.planning.regrouping import sections_of
+from projections.rooms.planning.term_bookings import TermBooking
+from projections.rooms.planning.unstated_fields import is_exam
+
+
+class EditedParts:
+    """The corrected bookings that stay after an import, by section. `unlisted` are those that stay without a row."""
+
+    def __init__(
+        self,
+        calendar: TermCalendar,
+        since: str,
+        rows: Sequence[ListRow],
+        compared: Mapping[int, RowComparison],
+        unlisted: Iterable[TermBooking],
+    ) -> None:
+        self._calendar = calendar
+        self._since = str(date_scope(calendar, since).first or "")
+        self._compared = compared
+        self._parts: dict[Hashable, dict[TermBooking, ListRow | None]] = defaultdict(dict)
+        for booking in unlisted:
+            self._add(booking, None)
+        for row in rows:
+            comparison = compared[row.index]
+            if comparison.booking is not None and comparison.same_as is None:
+                self._add(comparison.booking, row)
+            elif comparison.conflict and row.booking is not None:
+                self._add(row.booking, None)
+
+    def find_past_holder(self, row: ListRow) -> TermBooking | None:
+        """Return the booking in which all meetings of a new row took place, before that booking got other times."""
+        for booking in self._other_parts(row) if row.is_unpaired else ():
+            meetings = listed_meetings(row.origin.times, self._calendar)
+            if not meetings or str(max(meetings).day) >= self._since:
+                return None
+            booked = booked_meetings(booking.outcome.hours, self._calendar)
+            if meetings <= booked - listed_meetings(booking.origin.times, self._calendar):
+                return booking
+        return None
+
+    def find_overlapped(self, row: ListRow) -> TermBooking | None:
+        """Return a booking with a meeting that was moved by hand, and that one of a row's new meetings overlaps."""
+        for booking, own_row in self._other_parts(row).items():
+            # `MovedMeetingMatcher` lets a row share a single moved meeting that it states exactly.
+            added = self._added_meetings(row).difference(map(occurrence_of, booking.outcome.fit.dates))
+            if not added:
+                continue
+            listed = listed_meetings((own_row or booking).origin.times, self._calendar, self._since)
+            if meetings_overlap(added, listed):
+                continue  # the list itself has parallel classes
+            amendment = self._compared[own_row.index].amendment if own_row else None
+            planned = meetings_after(amendment, booking.outcome.fit, self._calendar, self._since)
+            if meetings_overlap(added, planned):
+                return booking
+        return None
+
+    def _add(self, booking: TermBooking, row: ListRow | None) -> None:
+        if booking.is_active and booking.has_origin and booking.outcome.now is not None:
+            for section in sections_of(booking):
+                self._parts[section, room_kind(booking), is_exam(booking.origin)][booking] = row
+
+    def _other_parts(self, row: ListRow) -> dict[TermBooking, ListRow | None]:
+        parts: dict[TermBooking, ListRow | None] = {}
+        for section in sections_of(row) if self._parts else ():
+            parts |= self._parts.get((section, room_kind(row), is_exam(row.origin)), {})
+        comparison = self._compared[row.index]
+        for own in filter(None, (comparison.booking, *comparison.former)):
+            parts.pop(own, None)
+        return parts
+
+    def _added_meetings(self, row: ListRow) -> Meetings:
+        comparison = self._compared[row.index]
+        if comparison.booking is None:
+            meetings = listed_meetings(row.origin.times, self._calendar, self._since)
+        else:
+            meetings = meetings_after(comparison.amendment, comparison.booking.outcome.fit, self._calendar, self._since)
+        for own in filter(None, (comparison.booking, *comparison.former)):
+            meetings -= booked_meetings(own.outcome.hours, self._calendar)
+        return meetings
