@@ -173,7 +173,8 @@ class HttpChannel:
         except httpx2.RequestError as error:
             if reason := _explain_certificate_error(error, self._addresses.has_ca):
                 return _Failure(reason)
-            is_connected, is_silent = self._connection.has_sent_request, isinstance(error, InterfaceSilent)
+            is_connected = self._connection.has_sent_request
+            is_silent = isinstance(error, InterfaceSilent)
             return _Failure(
                 f"{'no response' if is_connected else 'could not connect'} ({error or type(error).__name__})",
                 is_temporary=is_silent or path != "client/open",  # `connect` reports a mistyped address at once

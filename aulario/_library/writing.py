@@ -85,7 +85,8 @@ class Writer(Reader):
         if key := self._operator or sender.caller.operator:
             sender.caller = sender.caller._replace(key=key)
             sender.security_for_servers(key)  # report a missing key at once
-        self._sender, self._expires_s = sender, time.monotonic() + SETTINGS_VALID_S
+        self._expires_s = time.monotonic() + SETTINGS_VALID_S
+        self._sender = sender
         return sender
 
     def _actor_for(self, faculty: int) -> Actor:

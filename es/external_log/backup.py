@@ -107,7 +107,8 @@ class ExternalLogBackup(BackupRole):
 
     def _fetch(self, after_head: LogHead, now_us: int) -> None:
         node = self.node
-        self._fetch_sent_us, self._fetch_position = now_us, node.chain.boundary_at_or_before(node.commit_seq)
+        self._fetch_position = node.chain.boundary_at_or_before(node.commit_seq)
+        self._fetch_sent_us = now_us
         node.send_to_peer(
             ENGINE.node,
             Fetch(node.cluster_id, node.epoch, node.me, self._fetch_position.seq, self._fetch_position.hash),

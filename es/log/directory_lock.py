@@ -60,7 +60,8 @@ def lock_holder_pid(path: Path) -> int | None:
     """
     with suppress(OSError, ValueError):
         file = path / LOCK_FILE
-        status, pid = file.stat(), int(file.read_bytes())
+        status = file.stat()
+        pid = int(file.read_bytes())
         for descriptor in Path(f"/proc/{pid}/fd").iterdir():
             with suppress(OSError):
                 if os.path.samestat(descriptor.stat(), status):

@@ -223,8 +223,11 @@ def _verify_batches(
         for batch in log.batches(start_seq):
             if problem := _find_batch_problem(batch, first=batches == 0):
                 raise log_damaged_error(path, problem)
-            batches, events, batch_bytes = batches + 1, events + len(batch.entries), batch_bytes + len(batch.data)
-            head, verified_seq = head_of(batch), batch.last_seq
+            batches = batches + 1
+            events = events + len(batch.entries)
+            batch_bytes = batch_bytes + len(batch.data)
+            head = head_of(batch)
+            verified_seq = batch.last_seq
             if batches % PROGRESS_BATCHES == 0:
                 on_progress(verified_seq)
         if verified_seq < end_seq:

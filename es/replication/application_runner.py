@@ -50,7 +50,8 @@ class ApplicationRunner:
             decision = self._node.fold.machines[application].decide(command, batch.ts_us)
             if not isinstance(decision, Accepted):
                 return _validate_decision(decision)
-            count, reports = len(decision.events), decision.reports
+            count = len(decision.events)
+            reports = decision.reports
             if type(reports) is not int or not -count <= reports < count:
                 raise ValueError(f"Accepted has {count} events, so it cannot report event {reports!r}")
             # `reports` is the index of the event that the reply names. A negative one counts from the end.

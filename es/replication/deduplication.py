@@ -66,10 +66,11 @@ class SessionTable:
 
     def to_plain(self) -> Plain:
         """Return `((scope, ((key, value), ...)), ...)`, sorted at both levels so that equal tables compare equal."""
-        return tuple(
-            (scope, tuple((key, self._results_by_key[key]) for key in sorted(keys)))
-            for scope, keys in sorted(self._keys_by_scope.items())
-        )
+        scopes = []
+        for scope, keys in sorted(self._keys_by_scope.items()):
+            results = tuple((key, self._results_by_key[key]) for key in sorted(keys))
+            scopes.append((scope, results))
+        return tuple(scopes)
 
     def restore(self, plain: Any) -> None:
         """Load the stored results from data that `to_plain` returned."""

@@ -106,7 +106,9 @@ class Fold:
 
     def next_deadline(self) -> int | None:
         """Return the earliest deadline of any application in log time, or None."""
-        deadlines = [
-            deadline for machine in self.machines.values() if (deadline := machine.next_deadline()) is not None
-        ]
+        deadlines = []
+        for machine in self.machines.values():
+            deadline = machine.next_deadline()
+            if deadline is not None:
+                deadlines.append(deadline)
         return min(deadlines, default=None)

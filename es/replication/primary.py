@@ -352,11 +352,13 @@ class PrimaryRole:
         if not self.opened:
             return False
         lease_cutoff_us = now_us - self.node.timing.lease_us
-        return all(
-            member == self.node.me
-            or ((peer := self.peers.get(member)) is not None and peer.beacon_us > lease_cutoff_us)
-            for member in self.required_members
-        )
+        for member in self.required_members:
+            if member == self.node.me:
+                continue
+            peer = self.peers.get(member)
+            if peer is None or peer.beacon_us <= lease_cutoff_us:
+                return False
+        return True
 
     # -- messages from backups (R2, R8)
 

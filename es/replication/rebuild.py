@@ -87,7 +87,8 @@ class Rebuild:
         needed_members = members_to_consult([KnownRegisters(answer.register, answer.proposed) for answer in answers])
         if not needed_members:  # no disk has a register
             return sorted(self.names)
-        return sorted({member.node for member in needed_members - {answer.member for answer in answers}})
+        answering_members = {answer.member for answer in answers}
+        return sorted({member.node for member in needed_members - answering_members})
 
     def matches_challenge(self, answer: RebuildAnswer) -> bool:
         """Return whether `answer` was given to this witness."""

@@ -98,7 +98,10 @@ class FaultCoverage(NamedTuple):
 
     def uncovered_items(self) -> dict[str, list[str]]:
         """Return the names of the items that never occurred, grouped as in `counts`."""
-        return {group: [name for name, times in counts.items() if not times] for group, counts in self.counts().items()}
+        uncovered = {}
+        for group, counts in self.counts().items():
+            uncovered[group] = [name for name, times in counts.items() if not times]
+        return uncovered
 
     def format_summary(self) -> str:
         """Return a summary such as `transitions 9 of 9, faults 9 of 9, pairs 80 of 81`."""

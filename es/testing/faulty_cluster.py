@@ -388,13 +388,12 @@ class FaultyCluster(SimulatedCluster):
         """
         if call in (self._tick_and_reschedule, self._flush):
             return TURN_US
-        source = (
-            WRITER
-            if call == self._notify_persisted
-            else REQUESTS
-            if call == self.run_on_node
-            else _SOURCE_OF.get(type(arguments[1]), REPAIR)
-        )
+        if call == self._notify_persisted:
+            source = WRITER
+        elif call == self.run_on_node:
+            source = REQUESTS
+        else:
+            source = _SOURCE_OF.get(type(arguments[1]), REPAIR)
         slot = iteration.ready.index(source) if source in iteration.ready else len(SOURCES)
         return slot * SLOT_US + self.random_between(1, SLOT_US - 1)
 
@@ -497,12 +496,10 @@ class FaultyCluster(SimulatedCluster):
 
     def has_swap_in_flight(self, name: str) -> bool:
         """Return whether a node's compare-and-swap is in transit, queued at the witness or being saved."""
-        return self.is_saving_swap_of(name) or any(
-            call == self._deliver_to_witness
-            and isinstance(message := arguments[1], CompareAndSwap)
-            and message.member.node == name
-            for _, _, call, arguments in self._scheduled_calls
-        )
+        if self.is_saving_swap_of(name):
+            return True
+        messages = (arguments[1] for _, _, call, arguments in self._scheduled_calls if call == self._deliver_to_witness)
+        return any(isinstance(message, CompareAndSwap) and message.member.node == name for message in messages)
 
     def is_saving_swap_of(self, name: str) -> bool:
         """Return whether the witness has accepted a node's compare-and-swap but not yet made it durable."""

@@ -277,13 +277,17 @@ class _ConfigSource:
             return f"{origin}: {error}"
         if self._path is None:
             return str(error)
-        line = next((line for key in keys if (line := self._line_of(_split_key_path(key)))), self._line_near(error.key))
+        key_lines = (self._line_of(_split_key_path(key)) for key in keys)
+        line = next(filter(None, key_lines), self._line_near(error.key))
         return f"{self._path}{f':{line}' if line else ''}: {error}"
 
     def _line_near(self, key: str) -> int | None:
         """Return the line number of a key, or of its enclosing table if the file does not set the key."""
         steps = _split_key_path(key)
-        return next((line for end in range(len(steps), 0, -1) if (line := self._line_of(steps[:end]))), None)
+        for end in range(len(steps), 0, -1):
+            if line := self._line_of(steps[:end]):
+                return line
+        return None
 
     def _line_of(self, steps: list[str]) -> int | None:
         """Return the number of the line that sets a key, or None.

@@ -98,7 +98,8 @@ class LogStream:
             with suppress(OSError):
                 await client.close()
             raise
-        self.nats, self._jetstream = client, client.jetstream(timeout=ANSWER_S)
+        self._jetstream = client.jetstream(timeout=ANSWER_S)
+        self.nats = client
 
     async def wait_closed(self) -> None:
         """Wait until the client has closed permanently, as it does after most errors that the NATS server sends."""

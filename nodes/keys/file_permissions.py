@@ -88,7 +88,8 @@ def _others_can_rename(status: os.stat_result) -> bool:
 @lru_cache(maxsize=64)
 def _is_private_group(uid: int, gid: int) -> bool:
     try:
-        user, group = pwd.getpwuid(uid), grp.getgrgid(gid)
+        user = pwd.getpwuid(uid)
+        group = grp.getgrgid(gid)
     except KeyError:
         return False
     return (user.pw_gid, user.pw_name) == (gid, group.gr_name) and set(group.gr_mem) <= {user.pw_name}

@@ -295,7 +295,8 @@ def list_allow_list_files(directory: Path) -> tuple[tuple[str, str], ...]:
         names = sorted(os.listdir(allowed_directory(directory)))
     except FileNotFoundError:
         return ()
-    return tuple((match[1], match[2]) for name in names if (match := _PUBLIC_NAME.fullmatch(name)))
+    matches = map(_PUBLIC_NAME.fullmatch, names)
+    return tuple((match[1], match[2]) for match in matches if match)
 
 
 def _store_public(path: Path, public_keys: PublicKeys) -> None:

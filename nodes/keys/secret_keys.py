@@ -147,7 +147,8 @@ def stored_secrets(directory: Path, kinds: Kinds) -> Iterator[StoredSecret]:
         names = os.listdir(secret_directory(directory))
     except FileNotFoundError:
         return
-    staged_names = (match[1] for name in names if (match := _STAGED_NAME.fullmatch(name)))
+    matches = map(_STAGED_NAME.fullmatch, names)
+    staged_names = (match[1] for match in matches if match)
     for name in sorted({*staged_names, *(name for name in names if not name.startswith("."))}):
         path = secret_directory(directory) / name
         public_keys, problem = None, None

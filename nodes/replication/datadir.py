@@ -155,7 +155,8 @@ def restore_register(config: ClusterConfig, server: ServerConfig) -> None:
     """
     log = LmdbLog.open(server.data, readonly=True)
     try:
-        member, epoch = Member(server.name, log.identity.incarnation), log.head().epoch + 1
+        member = Member(server.name, log.identity.incarnation)
+        epoch = log.head().epoch + 1
     finally:
         log.close()
     register = Register(config.cluster_id, epoch, member, (member,), witness_generation=1)
@@ -282,9 +283,8 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
     local_knowledge = {member: known for member, known, _ in copies}
     # A server that has answered a replacement witness ignores every register of a lower generation (R19).
     answered_generation = max((generation for _, _, generation in copies), default=0)
-    absent = tuple(
-        server.name for server in config.servers if server.name not in {member.node for member in local_knowledge}
-    )
+    local_servers = {member.node for member in local_knowledge}
+    absent = tuple(server.name for server in config.servers if server.name not in local_servers)
     create_directory(config.witness.data, 0o700)
     lock = DirectoryLock(config.witness.data)
     try:
@@ -337,7 +337,8 @@ def _register_copies_of(config: ClusterConfig, server: ServerConfig) -> Iterator
     except LogMissing:
         return
     try:
-        identity, challenge = log.identity, log.record(CHALLENGE)
+        identity = log.identity
+        challenge = log.record(CHALLENGE)
         member, known = read_known_registers(log)
     finally:
         log.close()
@@ -371,7 +372,8 @@ def _ensure_empty_log(config: ClusterConfig, server: ServerConfig) -> Member | N
     except LogDamaged:
         return None
     try:
-        identity, has_history = log.identity, log.head().seq > 0 or log.record(REGISTER) is not None
+        identity = log.identity
+        has_history = log.head().seq > 0 or log.record(REGISTER) is not None
     finally:
         log.close()
     _check_owner(config, server, identity)

@@ -127,10 +127,8 @@ class Server:
             replica = ExternalLogReplica(
                 *replica_args, rank=config.primary_rank(server_config), copies=1
             )  # the link sets the true count
-            self.replica, self._peer_links = (
-                replica,
-                JetStreamLink(config, server_config, loop, replica, self._on_message),
-            )
+            self._peer_links = JetStreamLink(config, server_config, loop, replica, self._on_message)
+            self.replica = replica
         self.metrics = ReplicaMetrics(server_config.name, self.replica, log.bytes_used, server_config.data, now)
         self._digest_manager = DigestManager(
             self.replica.node, [server.name for server in config.servers], snapshots.fork_digest_process

@@ -166,7 +166,8 @@ class LatencyFileWriter:
         if current_file is None:
             self._create_file()
         else:
-            self._file, self._end_offset = FileIO(path, "r+"), current_file.end_offset
+            self._file = FileIO(path, "r+")
+            self._end_offset = current_file.end_offset
             self._truncate_partial_block()
 
     def _rotate(self) -> None:
@@ -179,7 +180,8 @@ class LatencyFileWriter:
         temporary_path = path.with_suffix(".new")
         temporary_path.write_bytes(_HEADER.pack(_MAGIC, self._recording_since_us))
         temporary_path.replace(path)
-        self._file, self._end_offset = FileIO(path, "r+"), _HEADER.size
+        self._file = FileIO(path, "r+")
+        self._end_offset = _HEADER.size
         self._file.seek(self._end_offset)
 
     def _close_file(self) -> None:

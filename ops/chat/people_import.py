@@ -129,7 +129,8 @@ def _parse_person_rows(rows: Sequence[Row]) -> Iterator[_PersonRow]:
     header = _find_header_index(rows)
     columns = defaultdict[int | None, list[int]](list)
     if header is None:
-        columns[_NAME], columns[_GROUP] = [0], list(range(1, max(len(row.cells) for row in rows)))
+        columns[_NAME] = [0]
+        columns[_GROUP] = list(range(1, max(len(row.cells) for row in rows)))
     else:
         for column, title in enumerate(rows[header].cells):
             if title.strip():
@@ -150,11 +151,15 @@ def _field_for_column_title(title: str) -> int | None:
 
 def _find_header_index(rows: Sequence[Row]) -> int | None:
     """Return the index of the header row, which may follow one-cell title rows, or None if there is none."""
-    widths = [sum(bool(cell.strip()) for cell in row.cells) for row in rows[:TITLE_ROWS_MAX]]
+    widths = [_count_filled_cells(row) for row in rows[:TITLE_ROWS_MAX]]
     for index in (next((index for index, width in enumerate(widths) if width > 1), 0), 0):
         if any(_field_for_column_title(title) in (_NAME, _GIVEN, _SURNAME) for title in rows[index].cells):
             return index
     return None
+
+
+def _count_filled_cells(row: Row) -> int:
+    return sum(bool(cell.strip()) for cell in row.cells)
 
 
 def _check_name_columns(titles: Sequence[str], columns: Mapping[int | None, Sequence[int]]) -> None:
@@ -170,9 +175,10 @@ def _check_name_columns(titles: Sequence[str], columns: Mapping[int | None, Sequ
 
 
 def _join_name_parts(values: Mapping[int, Sequence[str]]) -> str:
-    name, given_name, middle, surname = (
-        " ".join(filter(None, values[field])) for field in (_NAME, _GIVEN, _MIDDLE, _SURNAME)
-    )
+    name = " ".join(filter(None, values[_NAME]))
+    given_name = " ".join(filter(None, values[_GIVEN]))
+    middle = " ".join(filter(None, values[_MIDDLE]))
+    surname = " ".join(filter(None, values[_SURNAME]))
     if given_name and not surname:  # beside a first name, "Name" is either the surname or the full name
         surname = name
         if f" {given_name} " in f" {name} ":

@@ -206,9 +206,10 @@ class _FailedProcesses:
     def status_without_failed(self, cluster_status: dict[str, Any]) -> dict[str, Any]:
         """Return the cluster status without the processes that failed to start."""
         kinds = ("servers", "faculties")
-        return cluster_status | {
-            kind: [item for item in cluster_status[kind] if process_label(item) not in self.names] for kind in kinds
-        }
+        status = dict(cluster_status)
+        for kind in kinds:
+            status[kind] = [item for item in cluster_status[kind] if process_label(item) not in self.names]
+        return status
 
 
 def _start_cluster(
@@ -231,7 +232,8 @@ def _start_cluster(
         return _why_unresponsive(supervisor, config, [name for name in first if name not in failed_processes.names])
 
     supervisor.await_ready(why_first_processes_not_ready, READY_WITHIN_S, failed_processes.tolerate_exit)
-    separate = {(name := f"faculty-{faculty.id}"): commands.pop(name) for faculty in config.faculties}
+    faculty_labels = [f"faculty-{faculty.id}" for faculty in config.faculties]
+    separate = {label: commands.pop(label) for label in faculty_labels}
     faculties, members = group_faculties_into_processes(separate, shared=shared)
     supervisor.start(commands | faculties, members)
     for module in preload:  # only now, so that the cluster's processes do not inherit the modules

@@ -74,7 +74,8 @@ def redeem_sign_in_code(directory: Path, code_text: str, *, expires: bool = True
     """
     path = _code_directory(directory, expires) / hash_sign_in_code(code_text)
     try:
-        status, alone = path.stat(), path.read_text(encoding="utf-8")
+        status = path.stat()
+        alone = path.read_text(encoding="utf-8")
         path.unlink()
     except FileNotFoundError:
         return None

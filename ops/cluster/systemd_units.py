@@ -202,7 +202,9 @@ def _quote_for_systemd(argument: str) -> str:
     if re.fullmatch(r"[\w/.:+=-]+", argument):
         return argument
     escaped = argument.replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%").replace("$", "$$")
-    printable = (
-        char if char.isprintable() else "".join(f"\\x{byte:02x}" for byte in os.fsencode(char)) for char in escaped
-    )
+    printable = (char if char.isprintable() else _hex_escape(char) for char in escaped)
     return f'"{"".join(printable)}"'
+
+
+def _hex_escape(char: str) -> str:
+    return "".join(f"\\x{byte:02x}" for byte in os.fsencode(char))

@@ -29,7 +29,8 @@ class Certificate(NamedTuple):
 def load_certificate(path: Path, key_path: Path, host: str | None = None) -> Certificate:
     """Load a certificate chain and its key, for `host` if given. Raise ConfigError, but not if it has expired."""
     try:
-        chain_pem, key_pem = path.read_bytes(), key_path.read_bytes()
+        chain_pem = path.read_bytes()
+        key_pem = key_path.read_bytes()
     except OSError as error:
         raise ConfigError("", f"could not read {error.filename}: {error.strerror}") from None
     try:

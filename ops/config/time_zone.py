@@ -74,10 +74,8 @@ def assume_display_zone(time: datetime) -> datetime:
 def local_interval(day: date, start_minute: int, end_minute: int) -> tuple[datetime, datetime]:
     """Return the start and end of a meeting in the display zone. The end is always later than the start."""
     midnight = datetime(day.year, day.month, day.day)  # noqa: DTZ001 - local time
-    start, end = (
-        assume_display_zone(midnight + timedelta(minutes=minute)).astimezone(UTC)
-        for minute in (start_minute, end_minute)
-    )
+    start = assume_display_zone(midnight + timedelta(minutes=start_minute)).astimezone(UTC)
+    end = assume_display_zone(midnight + timedelta(minutes=end_minute)).astimezone(UTC)
     if end <= start:  # the start lies in the hour that is skipped when clocks go forward, and so is an hour later
         end = start + timedelta(minutes=end_minute - start_minute)
     return start.astimezone(_configured), end.astimezone(_configured)

@@ -162,8 +162,10 @@ def run_load(stage: LoadDriver, requests: Sequence[RequestToSend]) -> float | No
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.
     """
-    primary, half = stage.await_failover_ready(), len(requests) // 2
-    numbers, killed_us = count(1), 0
+    primary = stage.await_failover_ready()
+    half = len(requests) // 2
+    numbers = count(1)
+    killed_us = 0
 
     def on_result(_: FinalReply) -> None:
         nonlocal killed_us
@@ -235,8 +237,8 @@ def _faculty_rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
 def generate_reference_load(config: ClusterConfig, seed: int) -> list[RequestToSend]:
     """Generate one request per program, for 7 to 10 classrooms and 2 to 4 labs, interleaving the faculties."""
     rng = random.Random(seed)
-    by_faculty = [
-        [RequestToSend(faculty, random_request(rng, name)) for name in faculty.programs.values()]
-        for faculty in config.faculties
-    ]
+    by_faculty = []
+    for faculty in config.faculties:
+        requests = [RequestToSend(faculty, random_request(rng, name)) for name in faculty.programs.values()]
+        by_faculty.append(requests)
     return [request for request in chain.from_iterable(zip_longest(*by_faculty)) if request is not None]

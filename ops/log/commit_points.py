@@ -62,8 +62,10 @@ def _possible_primaries(logs: Sequence[LmdbLog]) -> Sequence[LmdbLog]:
     """Return the logs of the newest in-sync set, including a backup that the witness may have added to it (R10)."""
     from es.replication.messages import unpack_register  # slow to import, and idle servers have equal logs
 
-    registers = [unpack_register(record) for log in logs if (record := log.record(REGISTER))]
-    proposals = [unpack_register(record) for log in logs if (record := log.record(PROPOSED))]
+    register_records = (log.record(REGISTER) for log in logs)
+    registers = [unpack_register(record) for record in register_records if record]
+    proposal_records = (log.record(PROPOSED) for log in logs)
+    proposals = [unpack_register(record) for record in proposal_records if record]
     if not registers:
         return logs
     newest = max(registers, key=lambda register: register.epoch)

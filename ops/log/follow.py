@@ -65,7 +65,8 @@ class LogTailer:
             version = written_ns, self._log.last_transaction_id(), self.known_committed
             if version != self._file_state_at_last_read:
                 yield from self._read_unread_batches(self._log)
-                self._file_state_at_last_read, self._changed_at_s = version, self._clock()
+                self._changed_at_s = self._clock()
+                self._file_state_at_last_read = version
         if file is None:
             self._on_log_missing()
             return

@@ -110,7 +110,8 @@ class LocalLog:
             raise type(error)(f"{error}{hint}") from None
 
     def _update(self, source: LogSource) -> RequestHistory:
-        history, self._history = self._history or empty_history(), None  # a failure may leave it half updated
+        history = self._history or empty_history()
+        self._history = None  # a failure may leave it half updated
         history.zone = initial_zone()  # the configuration may have changed
         self._file_version = _file_version(source.data_dir)
         self._history = history = _read_history(source, history)
@@ -162,4 +163,10 @@ def _send_log(source: LogSource, history: RequestHistory, at: LogPoint | None) -
         continues = stamp is not None and (stamp.last_seq, stamp.hash) == (history.seq, history.head.hash)
         snapshot = None if continues else reader.find_snapshot(source.data_dir, log, history, end_seq)
         yield continues, snapshot, end_seq
-        yield from log.stored_chunks(1 + (history.seq if continues else snapshot.seq if snapshot else 0))
+        if continues:
+            known_seq = history.seq
+        elif snapshot:
+            known_seq = snapshot.seq
+        else:
+            known_seq = 0
+        yield from log.stored_chunks(known_seq + 1)

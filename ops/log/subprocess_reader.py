@@ -83,9 +83,9 @@ class SubprocessIterator(Generic[_Item]):
         if -code in CORRUPTION_SIGNALS:
             cause = f"the process that read it died of {signal.Signals(-code).name}"
             return LogDamaged(f"{_describe_log_path(self._log_path)} is damaged: {cause}")
-        return SubprocessKilled(
-            self._log_path, 128 + signal.SIGINT if -code in TERMINATION_SIGNALS else code if code >= 0 else 128 - code
-        )
+        if -code in TERMINATION_SIGNALS:
+            return SubprocessKilled(self._log_path, 128 + signal.SIGINT)
+        return SubprocessKilled(self._log_path, code if code >= 0 else 128 - code)
 
 
 def iterate_in_child_process(path: Path, read: Callable[[], Iterator[_Item]]) -> Generator[_Item, None, None]:

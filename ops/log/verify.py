@@ -310,11 +310,10 @@ def _describe_missing_signatures(
     The second case matters because an attacker who alters the log can also remove a public key. Saved files that prove
     nothing are reported by `_find_useless_checkpoint_files`.
     """
-    unproven_files = {
-        str(path)
-        for path, saved_checkpoints in evidence.saved_checkpoints.items()
-        if all(item.signed not in genuine_checkpoints for item in saved_checkpoints)
-    }
+    unproven_files = set()
+    for path, saved_checkpoints in evidence.saved_checkpoints.items():
+        if all(item.signed not in genuine_checkpoints for item in saved_checkpoints):
+            unproven_files.add(str(path))
     uncovered = {
         signed_checkpoint: locations
         for signed_checkpoint, locations in evidence.checkpoints_with_unknown_key().items()

@@ -47,10 +47,9 @@ def utilization_groups(query: UtilizationQuery, group_by: str) -> Mapping[str, U
 def utilization_figures(utilization: Utilization) -> Sequence[float | None]:
     """Return a utilization row's values (FIGURES): hours per week, and percentages of time and seats requested."""
     seats_percent = None if utilization.filled is None else _round_to_tenths(100 * utilization.filled)
-    hours, used, unknown = (
-        _round_to_tenths(minutes / 60)
-        for minutes in (utilization.open, utilization.used, utilization.used - utilization.known)
-    )
+    hours = _round_to_tenths(utilization.open / 60)
+    used = _round_to_tenths(utilization.used / 60)
+    unknown = _round_to_tenths((utilization.used - utilization.known) / 60)
     return hours, used, _round_to_tenths(100 * utilization.used_fraction), seats_percent, unknown
 
 

@@ -111,7 +111,8 @@ def _group_weekdays_by_date_range(days: Sequence[date], calendar: TermCalendar) 
     for own_days in by_weekday.values():
         for group in groups:
             joined = [*group, own_days]
-            first, last = min(member[0] for member in joined), max(member[-1] for member in joined)
+            first = min(member[0] for member in joined)
+            last = max(member[-1] for member in joined)
             if all(covers_date_range(member, first, last) for member in joined):
                 group.append(own_days)
                 break
@@ -144,7 +145,8 @@ def changed_meetings_in_words(
     old_hours: Hours, new_hours: Hours, calendar: TermCalendar, translate: Translations
 ) -> Iterator[str]:
     """Yield a phrase for each pattern of meetings that only the old times have, and then for the new ones."""
-    old, new = (DatedTimes(Times.of(hours), hours, calendar) for hours in (old_hours, new_hours))
+    old = DatedTimes(Times.of(old_hours), old_hours, calendar)
+    new = DatedTimes(Times.of(new_hours), new_hours, calendar)
     common_times = unchanged_meetings(old_hours, new_hours) & old.times & new.times
     for key, dated_times in (("placements.removed", old), ("placements.added", new)):
         yield from (

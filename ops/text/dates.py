@@ -142,10 +142,11 @@ def _schedule_in_words(
     days_by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
         days_by_time[start, end].append(day)
-    single_dates_text = "; ".join(
-        f"{join_with_and([date_in_words(day, translate) for day in days], translate)}, {time_range_in_words(*time)}"
-        for time, days in days_by_time.items()
-    )
+    phrases = []
+    for time, days in days_by_time.items():
+        day_names = [date_in_words(day, translate) for day in days]
+        phrases.append(f"{join_with_and(day_names, translate)}, {time_range_in_words(*time)}")
+    single_dates_text = "; ".join(phrases)
     if not weekly_spans:
         return single_dates_text
     weekly = _weekly_dates_in_words(

@@ -69,7 +69,8 @@ def altered_past_in_words(meetings: Sequence[Occurrence], translate: Translation
 
 def meeting_days_in_words(meetings: Sequence[Occurrence], translate: Translations) -> str:
     """Name the days of some meetings: `October 7 and October 14`, or `9 days from October 7 to November 4`."""
-    days = [date_in_words(day, translate) for day in sorted({meeting.day for meeting in meetings})]
+    distinct_days = sorted({meeting.day for meeting in meetings})
+    days = [date_in_words(day, translate) for day in distinct_days]
     if len(days) <= _NAMED_DAYS_MAX:
         return join_with_and(days, translate)
     return translate("effects.many_days", number=len(days), first=days[0], last=days[-1])

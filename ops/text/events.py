@@ -102,7 +102,8 @@ def _import_answers_in_words(event: LogEvent, translate: Translations) -> Iterat
 
 
 def _changed_rules_in_words(event: LogEvent, history: RequestHistory, translate: Translations) -> Iterator[str]:
-    old_rules, rules = (history.rules(event.body["term"], seq) for seq in (event.seq - 1, event.seq))
+    old_rules = history.rules(event.body["term"], event.seq - 1)
+    rules = history.rules(event.body["term"], event.seq)
     for rule, label in translate.table("term_rules.fields").items():
         attribute = "is_published" if rule == "published" else rule
         value = getattr(rules, attribute)

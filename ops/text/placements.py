@@ -72,10 +72,8 @@ def amendments_in_words(
     ):
         yield from changed_meetings_in_words(old_requirements.times, new_requirements.times, calendar, translate)
     else:
-        old, new = (
-            requested_times_in_words(requirements.times, calendar, translate) or translate("reason.all_week")
-            for requirements in (old_requirements, new_requirements)
-        )
+        old = requested_times_in_words(old_requirements.times, calendar, translate) or translate("reason.all_week")
+        new = requested_times_in_words(new_requirements.times, calendar, translate) or translate("reason.all_week")
         yield translate("placements.rescheduled", old=old, new=new)
 
 

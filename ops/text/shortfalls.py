@@ -72,12 +72,13 @@ def _blocked_room_row(
     if len(blockers) > BLOCKERS_MAX:
         shown_count = BLOCKERS_MAX - 1
         blockers[shown_count:] = [Blocker("", translate("reason.more", count=len(blockers) - shown_count))]
+    closure_counts = Counter(closures.get(room, ("", "")) for room in group.rooms)
     closed = [
         Blocker(
             times_text or translate("reason.all_week"),
             translate("shortfall.closed_in", term=term) if term else translate("shortfall.closed", count=count),
         )
-        for (times_text, term), count in Counter(closures.get(room, ("", "")) for room in group.rooms).items()
+        for (times_text, term), count in closure_counts.items()
     ]
     seats = TO.join(str(seats) for seats in sorted({min(group.seats), max(group.seats)})) if all(group.seats) else ""
     return BlockedRow(abbreviate_room_ids(group.rooms) or "", seats, blockers or closed)

@@ -35,7 +35,8 @@ def step_in_words(
 
     With `now`, they leave out the meetings that have ended by then.
     """
-    had_meetings, has_meetings = (booking.state == CONFIRMED or booking.past_placements for booking in step)
+    had_meetings = step.before.state == CONFIRMED or step.before.past_placements
+    has_meetings = step.after.state == CONFIRMED or step.after.past_placements
     if had_meetings and has_meetings:
         effect = net_effect(step, now)
         # A missing or small room may be older than this step; a room that it took away is among the moves.

@@ -67,7 +67,8 @@ class ReloadingCertificate:
                 return
             self._contents = contents
             try:
-                self._current, self._error = load_certificate(self._path, self._key_path, self._host), None
+                self._current = load_certificate(self._path, self._key_path, self._host)
+                self._error = None
                 self._job.record_success()
             except ConfigError as error:
                 self._error = error.why

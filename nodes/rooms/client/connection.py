@@ -65,7 +65,8 @@ class PrimaryConnection:
 
     def _start_thread(self, context: sockets.Context | None) -> None:
         with defer_interrupts():  # the thread inherits the mask, and so leaves signals to the caller's thread
-            self._loop, self._context = Loop(), context or sockets.context()
+            self._loop = Loop()
+            self._context = context or sockets.context()
             self._wakeup_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
             self._thread = Thread(target=self._run, args=(context is None,), name="primary connection", daemon=True)
             self._thread.start()

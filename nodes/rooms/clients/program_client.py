@@ -55,7 +55,8 @@ class AdaptiveTimeout:
     def observe(self, round_trip_us: int) -> None:
         """Update the estimate with a measured round-trip time."""
         if self._smoothed_us is None:
-            self._smoothed_us, self._deviation_us = float(round_trip_us), round_trip_us / 2
+            self._smoothed_us = float(round_trip_us)
+            self._deviation_us = round_trip_us / 2
             return
         self._deviation_us += (abs(round_trip_us - self._smoothed_us) - self._deviation_us) / 4
         self._smoothed_us += (round_trip_us - self._smoothed_us) / 8

@@ -59,7 +59,8 @@ def send_once(
     try:
         socket.send(payload, zmq.NOBLOCK)
         while answer is None:
-            deadline_us, now_us = until_us, read_clock().boot_us
+            deadline_us = until_us
+            now_us = read_clock().boot_us
             if monitor.is_refused:
                 deadline_us = min(until_us, rejection_deadline_us)
             elif there_by_us is not None and not monitor.was_there:

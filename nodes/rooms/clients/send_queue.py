@@ -75,7 +75,8 @@ class SendQueue:
                 blocked_slots |= slots
             else:
                 positions_to_send.append(position)
-                self._in_flight[position], limit = request_limit, min(limit, request_limit)
+                self._in_flight[position] = request_limit
+                limit = min(limit, request_limit)
                 busy_slots[request_to_send.faculty.id] |= slots
                 busy_ids.add(request_to_send.request.transaction_id)
         self._waiting_indexes.extendleft(reversed(blocked_positions))

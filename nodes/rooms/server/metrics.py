@@ -169,7 +169,8 @@ class ServerMetrics(Collector):
         key = status, pattern, faculty_id
         if key not in self._result_counts:
             if self._reload_faculties is not None and (now_s := time.monotonic()) >= self._next_reload_s:
-                self._pattern_by_faculty, self._next_reload_s = self._reload_faculties(), now_s + RELOAD_INTERVAL_S
+                self._pattern_by_faculty = self._reload_faculties()
+                self._next_reload_s = now_s + RELOAD_INTERVAL_S
             key = status, pattern, faculty_id if faculty_id in self._pattern_by_faculty else None
         self._result_counts[key] = self._result_counts.get(key, 0) + 1
 

@@ -271,10 +271,10 @@ def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
 
 def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
     joined_rooms = {room.id: list(room.parts) for room in rooms if room.parts}
-    reservations = [
-        write(_RESERVED_ROOMS, _FacultyRooms(*faculty, tuple(rooms[position].id for position in positions)))
-        for faculty, positions in reserved_rooms_by_faculty(rooms)
-    ]
+    reservations = []
+    for faculty, positions in reserved_rooms_by_faculty(rooms):
+        room_ids = tuple(rooms[position].id for position in positions)
+        reservations.append(write(_RESERVED_ROOMS, _FacultyRooms(*faculty, room_ids)))
     optional_fields = {"unidas": joined_rooms, "reservadas": reservations}
     return {
         "aulas": list(map(format_room_entry, rooms)),

@@ -212,7 +212,11 @@ def _drop_unused_copies(
     Return the remaining directories, and a message for each dropped server by name. Raise LogError, PermissionError, or
     Stopped if no directory remains.
     """
-    hosts = {server: host for server in servers if (host := remote_host_of_unused_copy(server)) is not None}
+    hosts = {}
+    for server in servers:
+        host = remote_host_of_unused_copy(server)
+        if host is not None:
+            hosts[server] = host
     copies = {
         f"server-{server.name}": f"server {server.name} never ran here: its log is on {host}"
         for server, host in hosts.items()

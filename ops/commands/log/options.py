@@ -121,7 +121,8 @@ def log_options_without_argument(command: Command) -> Command:
         if cluster.data_dir is None and (
             standalone := standalone_log_directory(cluster.directory, cluster.config_file)
         ):
-            cluster, has_config = cluster._replace(data_dir=standalone), cluster.config_file is not None
+            cluster = cluster._replace(data_dir=standalone)
+            has_config = cluster.config_file is not None
         if cluster.data_dir is not None:
             if not has_config:
                 cluster = cluster._replace(directory=_find_cluster_directory(cluster.data_dir, cluster.directory))

@@ -176,7 +176,12 @@ def _print_verification(verification: VerificationResult) -> None:
         *verification.missing_proofs,
         *verification.file_errors,
     )
-    verdict = "NOT AS SIGNED" if verification.contradictions else "NOT SHOWN" if problems else "ok"
+    if verification.contradictions:
+        verdict = "NOT AS SIGNED"
+    elif problems:
+        verdict = "NOT SHOWN"
+    else:
+        verdict = "ok"
     click.echo(
         f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
         f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}"

@@ -100,10 +100,12 @@ def send_and_print_reply(
     start_s = time.monotonic()
     try:
         answer = sender.send(request, principal)
-        elapsed_us, exit_code = sender.elapsed_us, _exit_code(answer)
+        elapsed_us = sender.elapsed_us
+        exit_code = _exit_code(answer)
     except KeyboardInterrupt:
         answer = Res(request.transaction_id, UNKNOWN, None, "interrupted while waiting for the servers")
-        elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
+        elapsed_us = int((time.monotonic() - start_s) * 1_000_000)
+        exit_code = INTERRUPTED
     elapsed_ms = round(elapsed_us / 1_000, 1)
     with report_outcome_if_stdout_fails(f"{_describe_outcome(answer)}; it is safe to retry: {options.retry_command}"):
         details = ReplyDetails({}, ())

@@ -49,7 +49,8 @@ class Axis:
         self._high_px = high_px
         if log:
             self.ticks = _logarithmic_ticks(low, high)
-            self._range_min, self._range_max = math.log10(self.ticks[0]), math.log10(self.ticks[-1])
+            self._range_min = math.log10(self.ticks[0])
+            self._range_max = math.log10(self.ticks[-1])
         else:
             self.ticks = _linear_ticks(0.0 if from_zero else low, high)
             self._range_min, self._range_max = self.ticks[0], self.ticks[-1]
@@ -142,14 +143,16 @@ def _render_series_dots(number: int, pieces: Sequence[Sequence[tuple[float, floa
 
 
 def _render_series_line(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
-    polylines = "".join(
-        f'<polyline points="{" ".join(f"{a},{b}" for a, b in piece)}" {_series_stroke_attributes(number)}/>'
-        for piece in pieces
-    )
+    polylines = "".join(_render_polyline(number, piece) for piece in pieces)
     shows_every_point = sum(map(len, pieces)) <= POINTS_SHOWN_MAX
     marked = [point for piece in pieces if shows_every_point or len(piece) == 1 for point in piece]
     shape = "".join(f'<circle cx="{a}" cy="{b}" r="3"/>' for a, b in marked)
     return polylines + (f'<g fill="{_series_color(number)}">{shape}</g>' if shape else "")
+
+
+def _render_polyline(number: int, piece: Sequence[tuple[float, float]]) -> str:
+    points = " ".join(f"{x},{y}" for x, y in piece)
+    return f'<polyline points="{points}" {_series_stroke_attributes(number)}/>'
 
 
 def _series_color(number: int) -> str:

@@ -82,7 +82,8 @@ def report(
             if is_given:
                 raise click.UsageError(f"{option} requires --run")
     try:
-        run, results = read_run(directory), read_saved_replies(directory)
+        run = read_run(directory)
+        results = read_saved_replies(directory)
     except InvalidRunFile as error:
         raise click.UsageError(str(error)) from None
     config = config_in_force(directory / CLUSTER if run is not None else directory)
@@ -180,8 +181,11 @@ def count_rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[di
                     event = Event(entry.type, entry.version, entry.actor, entry.request_id, entry.body)
                     inventory.apply_event(event, batch.first_seq + entry.offset, batch.ts_us)
     titles = {name: name for name in list(inventory.terms)[-TERMS_SHOWN:]} if names is None else names
-    return [
-        {"term": term.name, "name": name, "classrooms": term.classrooms()._asdict(), "labs": term.labs()._asdict()}
-        for wanted_term, name in titles.items()
-        if (term := inventory.terms.get(wanted_term)) is not None
-    ]
+    rows = []
+    for wanted_term, name in titles.items():
+        term = inventory.terms.get(wanted_term)
+        if term is not None:
+            classrooms = term.classrooms()._asdict()
+            labs = term.labs()._asdict()
+            rows.append({"term": term.name, "name": name, "classrooms": classrooms, "labs": labs})
+    return rows

@@ -99,30 +99,23 @@ def _render_latency_table(figures: Plain, words: Words) -> str:
     notes = [description, words["server_about"]]
     if any(load["seen_by"] == "faculty" for load in figures["loads"]):
         notes.append(words["seen_by_faculty"])
-    charts = [
-        _render_figure(
-            words[f"distribution_{measured_by}"],
-            render_line_chart(
-                [
-                    ChartSeries(
-                        workload_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)]
-                    )
-                    for load in figures["loads"]
-                    if (distribution := load["distribution"][measured_by])
-                ],
-                words["ms"],
-                words["share"],
-                log_x=True,
-            ),
-        )
-        for measured_by in ("server", "program")
-    ]
+    charts = [_render_latency_distribution(figures, measured_by, words) for measured_by in ("server", "program")]
     return (
         _render_section_heading(words["table3"], " ".join(notes))
         + _render_table(tables.build_latency_table(figures, words), "figures table3")
         + _render_chart_group(charts)
         + _render_collapsible(words["by_program"], _render_table(tables.build_program_table(figures, words)))
     )
+
+
+def _render_latency_distribution(figures: Plain, measured_by: str, words: Words) -> str:
+    series = []
+    for load in figures["loads"]:
+        if distribution := load["distribution"][measured_by]:
+            points = [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)]
+            series.append(ChartSeries(workload_name(load), points))
+    chart = render_line_chart(series, words["ms"], words["share"], log_x=True)
+    return _render_figure(words[f"distribution_{measured_by}"], chart)
 
 
 def _render_protocol_steps(figures: Plain, words: Words) -> str:
@@ -151,17 +144,14 @@ def _render_recovery_section(figures: Plain, words: Words) -> str:
 def _render_failover_timeline(primary_kill: Plain, words: Words) -> str:
     """Render a scatter plot of each request's duration against its start time since the primary was killed."""
     patterns = sorted({pattern for _, _, pattern in primary_kill["timeline"]})
-    series = [
-        ChartSeries(
-            words[pattern],
-            [
-                (began_ms, max(took_ms, 0.1))
-                for began_ms, took_ms, request_pattern in primary_kill["timeline"]
-                if request_pattern == pattern
-            ],
-        )
-        for pattern in patterns
-    ]
+    series = []
+    for pattern in patterns:
+        points = [
+            (began_ms, max(took_ms, 0.1))
+            for began_ms, took_ms, request_pattern in primary_kill["timeline"]
+            if request_pattern == pattern
+        ]
+        series.append(ChartSeries(words[pattern], points))
     markers = [AxisMarker(0, words["killed"])]
     if primary_kill["first_reply_ms"] is not None:
         markers.append(AxisMarker(primary_kill["first_reply_ms"], words["first_result"]))
@@ -191,16 +181,11 @@ def _render_stress_section(figures: Plain, words: Words) -> str:
         words["per_second"],
         log_x=True,
     )
-    times = render_line_chart(
-        [
-            ChartSeries(words[name], [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps])
-            for name in ("p50", "p95", "p99")
-        ],
-        words["programs_at_once"],
-        words["ms"],
-        log_x=True,
-        log_y=True,
-    )
+    percentiles = []
+    for name in ("p50", "p95", "p99"):
+        points = [(step["in_flight"], step["program"][f"{name}_ms"]) for step in steps]
+        percentiles.append(ChartSeries(words[name], points))
+    times = render_line_chart(percentiles, words["programs_at_once"], words["ms"], log_x=True, log_y=True)
     return (
         _render_section_heading(words["stress"], words["stress_about"])
         + _render_table(tables.build_stress_table(figures, words), "figures numbered")
@@ -232,10 +217,10 @@ def _render_room_charts(figures: Plain, words: Words) -> str:
         return ""
     charts = []
     for kind in ("classrooms", "labs"):
-        parts = [
-            ChartSeries(words[state], [(0, _count_rooms_in_state(term[kind], state)) for term in rooms])
-            for state in STATES
-        ]
+        parts = []
+        for state in STATES:
+            points = [(0, _count_rooms_in_state(term[kind], state)) for term in rooms]
+            parts.append(ChartSeries(words[state], points))
         chart = render_stacked_bars([term["name"] for term in rooms], parts, words["room_count"])
         charts.append(_render_figure(words[kind].capitalize(), chart))
     return _render_section_heading(

@@ -74,9 +74,11 @@ class UsageSampler:
             if used is None:
                 continue
             self._record_sample(name, pid, at_us, *used)
-            children = [usage for child in child_pids(pid) if (usage := _read_cpu_and_memory(child)) is not None]
+            child_usages = map(_read_cpu_and_memory, child_pids(pid))
+            children = [usage for usage in child_usages if usage is not None]
             if children:
-                ticks, resident = (sum(column) for column in zip(*children, strict=True))
+                ticks = sum(child_ticks for child_ticks, _ in children)
+                resident = sum(child_resident for _, child_resident in children)
                 self._record_sample(f"{name} workers", pid, at_us, ticks, resident)
 
     def _record_sample(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:

@@ -46,11 +46,15 @@ def build_latency_table(figures: Plain, words: Words) -> ReportTable:
         [words["satisfied"], *(_format_program_counts(figures, load, "satisfied", words) for load in loads)],
         [words["unsatisfied"], *(_format_program_counts(figures, load, "unsatisfied", words) for load in loads)],
         [words["program_range"], *(_format_min_max(load["program"]) for load in loads)],
-        [words["outcomes"], *(" / ".join(str(load[outcome]) for outcome in OUTCOMES) for load in loads)],
+        [words["outcomes"], *(_format_outcomes(load) for load in loads)],
         [words["per_second"], *(format_one_decimal(load["per_second"]) for load in loads)],
     ]
     columns = [words["measure"], *(workload_title(load, words) for load in loads)]
     return ReportTable(columns, rows, [words["measure"], *map(workload_name, loads)])
+
+
+def _format_outcomes(load: Plain) -> str:
+    return " / ".join(str(load[outcome]) for outcome in OUTCOMES)
 
 
 def build_program_table(figures: Plain, words: Words) -> ReportTable:
@@ -67,16 +71,11 @@ def build_program_table(figures: Plain, words: Words) -> ReportTable:
 def build_protocol_step_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of latency statistics for each protocol step of each workload."""
     names = {"server": words["by_server"], "faculty": words["by_faculty"], "program": words["by_program_itself"]}
-    rows = [
-        [
-            workload_name(leg),
-            names[leg["measured_by"]],
-            words["leg_program"] if leg["leg"] == "program" else words[leg["leg"]],
-            str(leg["measured"]),
-            *(format_figure(leg[f"{name}_ms"]) for name in ("mean", "min", "p50", "p95", "p99", "max")),
-        ]
-        for leg in figures["legs"]
-    ]
+    rows = []
+    for leg in figures["legs"]:
+        title = words["leg_program"] if leg["leg"] == "program" else words[leg["leg"]]
+        latencies = [format_figure(leg[f"{name}_ms"]) for name in ("mean", "min", "p50", "p95", "p99", "max")]
+        rows.append([workload_name(leg), names[leg["measured_by"]], title, str(leg["measured"]), *latencies])
     headings = ("load", "measured_by", "leg", "count", "mean", "min", "p50", "p95", "p99", "max")
     return _build_table([words[head] for head in headings], rows)
 
@@ -99,14 +98,12 @@ def build_failover_table(figures: Plain, words: Words) -> ReportTable:
 
 def build_stress_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of stress test results by concurrency level."""
-    rows = [
-        [str(step[name]) for name in ("in_flight", "requests", "answered", "refused")]
-        + [
-            format_one_decimal(step["per_second"]),
-            *(_format_statistic(step["program"], f"{key}_ms") for key in ("p50", "p95", "p99", "max")),
-        ]
-        for step in figures["steps"]
-    ]
+    rows = []
+    for step in figures["steps"]:
+        counts = [str(step[name]) for name in ("in_flight", "requests", "answered", "refused")]
+        rate = format_one_decimal(step["per_second"])
+        latencies = [_format_statistic(step["program"], f"{key}_ms") for key in ("p50", "p95", "p99", "max")]
+        rows.append([*counts, rate, *latencies])
     names = ("in_flight", "requests", "answered", "refused", "per_second", "p50", "p95", "p99", "max")
     return _build_table([words[name] for name in names], rows)
 
@@ -114,7 +111,10 @@ def build_stress_table(figures: Plain, words: Words) -> ReportTable:
 def build_resource_usage_table(figures: Plain, words: Words) -> ReportTable:
     """Build the table of CPU and memory usage by process."""
     names = ("cpu_mean_percent", "cpu_max_percent", "resident_max_mb")
-    rows = [[key["process"], *(format_one_decimal(key[name]) for name in names)] for key in figures["usage"]]
+    rows = []
+    for usage in figures["usage"]:
+        values = [format_one_decimal(usage[name]) for name in names]
+        rows.append([usage["process"], *values])
     return _build_table([words[key] for key in ("process", "cpu_mean", "cpu_max", "memory_max")], rows)
 
 
@@ -151,9 +151,8 @@ def conclusion_sentences(figures: Plain, words: Words) -> list[str]:
         sentences.append(words["conclude_satisfied"].format(satisfied=satisfied, requests=requests))
     timed = [load for load in loads if load["server"] and load["program"]]
     if timed:
-        servers, program_means = (
-            [load[measured_by]["mean_ms"] for load in timed] for measured_by in ("server", "program")
-        )
+        servers = [load["server"]["mean_ms"] for load in timed]
+        program_means = [load["program"]["mean_ms"] for load in timed]
         sentences.append(
             words["conclude_times"].format(
                 least=format_figure(min(servers)),

@@ -33,13 +33,14 @@ def usage_time_series(usage: Sequence[Mapping[str, Any]], values: str) -> dict[s
         group = bins.setdefault(_process_group_name(record["process"]), {})
         for at_s, value in zip(_sample_times_s(record, began_us), record[values], strict=True):
             group.setdefault(int(at_s / bin_s), {}).setdefault(record["process"], []).append(value)
-    return {
-        name: [
-            (round((number + 0.5) * bin_s, 2), _sum_of_means(group[number]) if number in group else None)
-            for number in range(min(group), max(group) + 1)
-        ]
-        for name, group in sorted(bins.items(), key=lambda item: (item[0] == FACULTIES, item[0]))
-    }
+    series: dict[str, list[tuple[float, float | None]]] = {}
+    for name, group in sorted(bins.items(), key=lambda item: (item[0] == FACULTIES, item[0])):
+        series[name] = []
+        for number in range(min(group), max(group) + 1):
+            middle_s = round((number + 0.5) * bin_s, 2)
+            total = _sum_of_means(group[number]) if number in group else None
+            series[name].append((middle_s, total))
+    return series
 
 
 def _bin_width_s(sampled_at_s: Sequence[Sequence[float]]) -> float:

@@ -196,7 +196,8 @@ class BookingEditor:
     def change_date_range(self, scope: CorrectionScope) -> CorrectPlacements:
         """Make the days of `scope` the series' own first and last day. A day that is over changes past meetings too."""
         scope._replace(today=None).check(self.base_command.term, self.booking.calendar)
-        first, last = (str(day) if day else None for day in (scope.first, scope.last))
+        first = str(scope.first) if scope.first else None
+        last = str(scope.last) if scope.last else None
         is_past = any(day and scope.today and day < scope.today for day in (scope.first, scope.last))
         remaining = scope._replace(first=None, last=None, hours=(), today=None if is_past else scope.today)
         return self.build_amendment(remaining, first=first, last=last)

@@ -35,7 +35,8 @@ def build_amendment(
     key: tuple[int, str], fields: BookingFields, first: date | None, last: date | None, *, cancels: bool
 ) -> Amendment:
     """Return the amendment that gives a booking new values or a new first or last day, or cancels its meetings."""
-    first_day, last_day = (str(day) if day else None for day in (first, last))
+    first_day = str(first) if first else None
+    last_day = str(last) if last else None
     return Amendment(*key, first=first_day, last=last_day, cancels=cancels, **fields.values)
 
 

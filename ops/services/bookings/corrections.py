@@ -41,7 +41,8 @@ class CorrectionBuilder:
         self.query = PlacementQuery(history, base.term, self.seq) if is_open else None
         self.calendar = self.query.calendar if self.query else None
         self.base_command = scope.apply_to_command(base, self.calendar)
-        self._scope, self.date_scope = scope, scope.resolve_times(self.calendar)
+        self._scope = scope
+        self.date_scope = scope.resolve_times(self.calendar)
         offered = term.catalog_at(self.seq).current_rooms if term and is_open else ()
         self._parts_by_room = {room.id: frozenset(room.parts or (room.id,)) for room in offered}
         self._room_ids_by_spelling = {normalize_name(room): room for room in self._parts_by_room}
@@ -147,7 +148,12 @@ def sections_in_correction(
     if not keys or term is None or (seq is not None and seq < term.opened_seq):
         return {}
     sections = PlacementQuery(history, term.name, seq).sections
-    return {key: section for section in sections if (key := (section.faculty_id, section.transaction_id)) in keys}
+    named_sections = {}
+    for section in sections:
+        key = section.faculty_id, section.transaction_id
+        if key in keys:
+            named_sections[key] = section
+    return named_sections
 
 
 class ConcurrentChange(NamedTuple):

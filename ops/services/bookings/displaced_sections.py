@@ -81,7 +81,8 @@ class _Reopening:
         counts_seats = booking.headcount and self._history.directory.format_level >= SIXTH_LEVEL
         build_moves = self._build_moves_of_exam if counts_seats else self._build_moves_to_former_rooms
         for room, destination, times, _ in build_moves(booking, seqs):
-            old_room, new_room = ("" if each is None else self._room_ids[each] for each in (room, destination))
+            old_room = "" if room is None else self._room_ids[room]
+            new_room = "" if destination is None else self._room_ids[destination]
             change = PlacementChange(*booking.key, old_room, new_room)
             if times == Times.of(booking.hours) and not (counts_seats and room is None):
                 yield change.as_simple_change()
@@ -194,7 +195,8 @@ def _exchange_exam_rooms(
     """Return `returns` and the moves out of the newer rooms that they make unnecessary, or [] if nothing is gained."""
     catalog = booking.term.catalog
     moves = list(returns)
-    old_rooms, rooms = ([each.room for each in side if each.times & times] for side in (former, current))
+    old_rooms = [each.room for each in former if each.times & times]
+    rooms = [each.room for each in current if each.times & times]
     lacked_seats = seats_in(catalog, rooms) < booking.headcount
     rooms += [move.to for move in returns if move.to is not None]
     for room in sorted(set(rooms) - set(old_rooms), key=lambda room: (-catalog.rooms[room].seats, room)):

@@ -65,17 +65,20 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             for room, dated_times in groups
         )
 
+    def moved_meeting_records(effect: BookingEffect) -> list[MovedMeetings]:
+        return [
+            MovedMeetings(
+                room, destination, dates_in_words(dated_times, translate), meeting_texts(dated_times.occurrences())
+            )
+            for room, destination, dated_times in effect.room_changes
+        ]
+
     return [
         SectionEffect(
             faculty_id=effect.faculty_id,
             transaction_id=effect.transaction_id,
             name=effect.name,
-            moves=[
-                MovedMeetings(
-                    room, destination, dates_in_words(dated_times, translate), meeting_texts(dated_times.occurrences())
-                )
-                for room, destination, dated_times in effect.room_changes
-            ],
+            moves=moved_meeting_records(effect),
             unplaced=effect.unplaced is not None,
             over_capacity=list(effect.over_capacity),
             added=changed_meeting_records(effect.added),

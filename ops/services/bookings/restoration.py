@@ -44,7 +44,8 @@ def _find_former_rooms(booking: Booking, times: Times) -> list[int]:
     left_rooms = set[int | None]()
     for step in reversed(booking.timeline()):
         if rooms := [room for room, room_times, _ in step.before.placements if not times - room_times]:
-            old, new = (rooms_suitable_for(catalog, each.requirements) for each in (step.before, booking))
+            old = rooms_suitable_for(catalog, step.before.requirements)
+            new = rooms_suitable_for(catalog, booking.requirements)
             return [] if any(room in left_rooms or (old & ~new) >> room & 1 for room in rooms) else rooms
         if step.scope.overlaps(times):  # the meeting would have moved too
             left_rooms.update(move.room for move in step.moves)

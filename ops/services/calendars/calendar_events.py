@@ -240,10 +240,10 @@ def _filter_events_by_room(all_events: list[CalendarEvent], rooms: Rooms | None)
     """Return the events in some rooms, without their other rooms. None selects all events."""
     if rooms is None:
         return all_events
-    visible_rooms = {
-        event_rooms: tuple(room for room in event_rooms if room in rooms)
-        for event_rooms in {event.rooms for event in all_events}
-    }
+    distinct_rooms = {event.rooms for event in all_events}
+    visible_rooms = {}
+    for event_rooms in distinct_rooms:
+        visible_rooms[event_rooms] = tuple(room for room in event_rooms if room in rooms)
     return [event._replace(rooms=visible_rooms[event.rooms]) for event in all_events if visible_rooms[event.rooms]]
 
 

@@ -72,11 +72,10 @@ def erase_on_machine(
             remedy = "start the cluster, wait until the servers are in sync, stop it, and repeat this command"
             raise OperationError(f"an order was cancelled in only one of this machine's logs; {remedy}", REFUSED)
         erased = [data for data in orders if orders[data][order_seq].is_done]
-        pending = {
-            data: {seq: order for seq, order in orders[data].items() if not order.is_done}
-            for data in orders
-            if data not in erased
-        }
+        pending = {}
+        for data in orders:
+            if data not in erased:
+                pending[data] = {seq: order for seq, order in orders[data].items() if not order.is_done}
 
         if pending:
             _rewrite_logs(config, directory, pending, progress)

@@ -94,7 +94,8 @@ class PreviewingRewriter(LogRewriter):
         return new_part
 
     def _find_changes(self, part: EventPart, new_part: EventPart) -> Iterator[tuple[str, str]]:
-        old, new = (record_of(each) if isinstance(each, LogEntry) else each for each in (part, new_part))
+        old = record_of(part) if isinstance(part, LogEntry) else part
+        new = record_of(new_part) if isinstance(new_part, LogEntry) else new_part
         if isinstance(old, ImportAnswersSaved) and isinstance(new, ImportAnswersSaved):
             yield from (("{}:{}={}".format(*answer), "(dropped)") for answer in {*old.meanings} - {*new.meanings})
         new_texts = personal_texts_in(new_part)

@@ -60,7 +60,8 @@ class LogRewriter:
         return new_batch
 
     def _rewrite_entry(self, seq: int, entry: LogEntry) -> LogEntry:
-        self._bookings, parts = {}, split_event(entry)
+        parts = split_event(entry)
+        self._bookings = {}
         new_parts = [self._rewrite_part(seq, part) for part in parts]
         new_entry = entry if new_parts == parts else join_parts(entry, new_parts)
         return self._keep_mail_order(entry, new_entry) if entry.type == MailPositionSaved.__name__ else new_entry

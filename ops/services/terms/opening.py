@@ -123,7 +123,8 @@ def _unsuited_classes(
                 if _has_feature(old, old_id, feature) and not _has_feature(new, name, feature):
                     problems.append(translate("terms.lacks_feature", room=name, feature=feature))
         headcount = history.booking_by_number(section.request).headcount
-        before, after = (max(unseated_people(headcount, rooms), default=0) for rooms in (old_rooms, new_rooms))
+        before = max(unseated_people(headcount, old_rooms), default=0)
+        after = max(unseated_people(headcount, new_rooms), default=0)
         if after > before:
             problems.append(translate("today.unseated", count=after, people=headcount))
         if problems:

@@ -101,7 +101,8 @@ class FileStore:
                 term, name, faculty_ids, (faculty_id, columns, sheets, first, *others) = json.loads(file.readline())
                 data = file.read() if with_data else b""
             options = ReadOptions(faculty_id, columns, sheets, first and date.fromisoformat(first), *others)
-            id_path, stored_us = self._import_id_path(key), path.stat().st_mtime_ns // 1_000
+            id_path = self._import_id_path(key)
+            stored_us = path.stat().st_mtime_ns // 1_000
             import_id = id_path.read_text() if id_path.exists() else ""
             return StoredFile(key, term, name, faculty_ids, stored_us, import_id), ImportFile(data, options)
         except (OSError, ValueError, TypeError):

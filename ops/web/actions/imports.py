@@ -106,7 +106,8 @@ class ImportJob(ListImport):
         groups = file.combinable_groups(clashing=False) if choices.combines_sections else []
         if choices.combines_clashes:
             groups += file.combinable_groups(clashing=True)
-        self.uncombined_file, self.parsed_file = file, file.with_combined_sections(groups)
+        self.parsed_file = file.with_combined_sections(groups)
+        self.uncombined_file = file
 
         def new_indexes(old_indexes: frozenset[int]) -> frozenset[int]:
             ticked_rows = {row for index, row in enumerate(old_rows) if index in old_indexes}

@@ -118,11 +118,11 @@ class Dispatcher:
         # Split before decoding, because a term or id may contain an encoded slash.
         path = raw_path.decode("latin-1").removeprefix(API_PATH)
         segments = [unquote(segment, errors="surrogateescape") for segment in path.split("/")]
-        matches = {
-            endpoint.method: (endpoint, values)
-            for endpoint in self._endpoints
-            if (values := endpoint.match_path(segments)) is not None
-        }
+        matches = {}
+        for endpoint in self._endpoints:
+            values = endpoint.match_path(segments)
+            if values is not None:
+                matches[endpoint.method] = endpoint, values
         if not matches:
             raise ApiError(404, f"there is no such route; {API_PATH}/openapi.json lists the routes")
         if "GET" in matches:

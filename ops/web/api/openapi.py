@@ -34,11 +34,8 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
     references, components = msgspec.json.schema_components(types, ref_template="#/components/schemas/{name}")
     schemas = dict(zip(types, references, strict=True))
     # OpenAPI lists parameters one by one, so their Structs are not components.
-    parameters = {
-        kind: components.pop(schemas[kind]["$ref"].rpartition("/")[2])
-        for kind in {endpoint.parameters for endpoint in endpoints}
-        if kind
-    }
+    parameter_types = {endpoint.parameters for endpoint in endpoints}
+    parameters = {kind: components.pop(schemas[kind]["$ref"].rpartition("/")[2]) for kind in parameter_types if kind}
     paths: dict[str, Schema] = {}
     for endpoint in endpoints:
         operation = _build_operation(endpoint, schemas)
@@ -87,7 +84,9 @@ def _schema_without_null(schema: Schema) -> Schema:
     """Remove null from a parameter's schema. A parameter can be omitted, but a URL cannot express null."""
     keywords = {key: value for key, value in schema.items() if key != "anyOf" and value is not None}
     options = [option for option in schema.get("anyOf", ()) if option != {"type": "null"}]
-    return keywords | ({"anyOf": options} if len(options) > 1 else options[0] if options else {})
+    if len(options) > 1:
+        return keywords | {"anyOf": options}
+    return keywords | (options[0] if options else {})
 
 
 def _response_schemas(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:

@@ -98,4 +98,5 @@ class LocalKeys:
 
 
 def _parse_principals(names: Iterable[str]) -> Iterable[Principal]:
-    return (owner for name in names if (owner := owner_of(name, KINDS)) is not None and owner.kind in ROLES)
+    owners = (owner_of(name, KINDS) for name in names)
+    return (owner for owner in owners if owner is not None and owner.kind in ROLES)

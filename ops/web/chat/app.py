@@ -36,7 +36,8 @@ TRY_LATER: Final = 1013
 
 def build_app(chat_state: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
-    people, open_pages = ChatUserSessions(chat_state.location), OpenPageLimiter()
+    people = ChatUserSessions(chat_state.location)
+    open_pages = OpenPageLimiter()
     sockets: Sockets
     message_reader: MessageHistoryReader
 

@@ -222,7 +222,12 @@ class RoomAnnouncer:
     def _describe_move(
         self, term: str, sections: str, room: str, destination: str | None, dates: str, translate: Translations
     ) -> str:
-        key = "given_back" if destination is None else "moved" if room else "placed"
+        if destination is None:
+            key = "given_back"
+        elif room:
+            key = "moved"
+        else:
+            key = "placed"
         old = self._format_room_names(term, [room])
         new = self._format_room_names(term, [destination] if destination else [])
         line = translate(f"chat.told.{key}", program=sections, room=old, to=new)

@@ -165,15 +165,12 @@ class WebSocketSession:
         records_by_group = await asyncio.gather(
             *(self._message_reader.read(group, missed) for group, missed in numbers.items())
         )
-        return [
-            {
-                "tipo": "MISSED",
-                "group": group,
-                "count": len(missed) - sum(record.author == str(self._principal) for record in records),
-                "messages": [self._message_frame(record) for record in records],
-            }
-            for (group, missed), records in zip(numbers.items(), records_by_group, strict=True)
-        ]
+        frames = []
+        for (group, missed), records in zip(numbers.items(), records_by_group, strict=True):
+            own_count = sum(record.author == str(self._principal) for record in records)
+            messages = [self._message_frame(record) for record in records]
+            frames.append({"tipo": "MISSED", "group": group, "count": len(missed) - own_count, "messages": messages})
+        return frames
 
     async def _read_recent_messages(self, group: str) -> Sequence[Frame]:
         """Return a group's recent messages, or only the person's own if they may not read the group.

@@ -49,7 +49,8 @@ class ClusterStatusCache:
                     if faculty["alive"]
                 ]
                 self._request_counts_by_latency_us = _combine_latencies([*faculties, *interfaces])
-                self._last_poll_s, now_us = time.monotonic(), time.time_ns() // 1_000
+                self._last_poll_s = time.monotonic()
+                now_us = time.time_ns() // 1_000
                 self._last_seen_us_by_process |= {
                     process_label(process): now_us
                     for process in process_entries(self._status_by_process)

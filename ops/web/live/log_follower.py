@@ -353,7 +353,8 @@ class LogFollower:
             self._errors_by_server[name] = error_text
         self._start_asking_if_caught_up()  # under steady writes, a later caller might never find all logs level
         if update.reaches_end and update.end_seq >= self.history.seq and self._unknown_event_error is None:
-            self._last_live_monotonic_s, self._last_live_wall_us = time.monotonic(), time.time_ns() // 1_000
+            self._last_live_monotonic_s = time.monotonic()
+            self._last_live_wall_us = time.time_ns() // 1_000
         if self.history.seq > known_seq:
             self._last_event_us = read_clock().boot_us
             self._apply_logged_settings()

@@ -49,7 +49,8 @@ class CheckedCalendar:
             self.week_one -= timedelta(1)
         self.end = self.week_one + timedelta(weeks=WEEKS)
         """The day after the last week that a set of times can hold."""
-        self.first, self.last = first, last or self.end - timedelta(1)
+        self.first = first
+        self.last = last or self.end - timedelta(1)
         self.term_days = self.class_days = self.slot_mask_for_days(first, last)
         for start, end in breaks:
             self.class_days &= ~self.slot_mask_for_days(start, end)

@@ -92,7 +92,8 @@ class CheckedRules:
             (old_rooms if before and before.hours else {}),
             (new_rooms if after and after.hours else {}),
         )
-        old_times, new_times = (reduce(or_, rooms.values(), 0) for rooms in (old_rooms, new_rooms))
+        old_times = reduce(or_, old_rooms.values(), 0)
+        new_times = reduce(or_, new_rooms.values(), 0)
         # A meeting that had no room already existed.
         known_times = old_times if before is None or before.is_released else self._effective_times(before, before.times)
         if new_times & ~known_times & ~times_of(rules.hours, 0):
@@ -209,7 +210,8 @@ class CheckedRules:
         calendar = self._occupancy.calendar
         if type(event.record) is not events.Corrected or self.rules.open_to != "everyone" or calendar is None:
             return False
-        old_times, new_times = (self._effective_times(booking, booking.times) for booking in (before, after))
+        old_times = self._effective_times(before, before.times)
+        new_times = self._effective_times(after, after.times)
         start = before.meeting_starts() & old_times & ~new_times
         if start.bit_count() != 1 or new_times != old_times & ~before.meetings_overlapping(start):
             return False

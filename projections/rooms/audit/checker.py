@@ -261,9 +261,9 @@ class RoomsChecker:
         if type(record) is events.Corrected and entry.version > 1 and not events.is_operator(entry.actor):
             term = self._terms[record.number]
             arrivals = [
-                (change[0], term.rooms.order[destination])
-                for change in record.changes
-                if (destination := change[3]) is not None
+                (faculty_id, term.rooms.order[destination])
+                for faculty_id, _, _, destination, *_ in record.changes
+                if destination is not None
             ]
             items = (*record.changes, *record.amendments, *record.dismissed)
             return (
@@ -355,10 +355,12 @@ class RoomsChecker:
             moves[order[position]] = None if destination is None else order[destination]
         for transaction in moves_by_transaction:
             term.release_allocation_rooms(transaction, term.confirmed[transaction])
-        reopened_rooms, closed_rooms = (
-            {part for position in positions for part in parts.get(order[position], (order[position],))}
-            for positions in (correction.reopened, correction.closed)
-        )
+
+        def single_rooms_at(positions: Iterable[int]) -> set[str]:
+            return {part for position in positions for part in parts.get(order[position], (order[position],))}
+
+        reopened_rooms = single_rooms_at(correction.reopened)
+        closed_rooms = single_rooms_at(correction.closed)
         term.free |= term.closed & reopened_rooms
         term.closed -= reopened_rooms
         for room in closed_rooms - term.free - term.closed:
@@ -372,11 +374,10 @@ class RoomsChecker:
                     "one-outcome", f"{format_transaction(transaction)} is moved out of rooms that it does not have"
                 )
             as_labs = [rooms.get(room, room) for room in (*previous.labs, *previous.mobile)]
+            classrooms = [rooms.get(room, room) for room in previous.classrooms]
             allocation = CheckedAllocation(
                 term=previous.term,
-                classrooms=tuple(
-                    new_name for room in previous.classrooms if (new_name := rooms.get(room, room)) is not None
-                ),
+                classrooms=tuple(room for room in classrooms if room is not None),
                 labs=tuple(room for room in as_labs if room is not None and self._is_lab(term, room)),
                 mobile=tuple(room for room in as_labs if room is not None and not self._is_lab(term, room)),
                 deadline_us=previous.deadline_us,
@@ -392,13 +393,13 @@ class RoomsChecker:
 
     def _changes_by_id(self, correction: events.Corrected) -> tuple[Any, ...]:
         order = self._terms[correction.number].rooms.order
+
+        def room_id(position: int | None) -> str:
+            return "" if position is None else order[position]
+
         return tuple(
-            (
-                change[0],
-                transaction_id_of(change[1]),
-                *("" if room is None else order[room] for room in (change[2], change[3])),
-            )
-            for change in correction.changes
+            (faculty_id, transaction_id_of(request_id), room_id(room), room_id(destination))
+            for faculty_id, request_id, room, destination, *_ in correction.changes
         )
 
     def _is_lab(self, term: CheckedTerm, room: str) -> bool:
@@ -450,7 +451,8 @@ class RoomsChecker:
         self, term: CheckedTerm, transaction: Transaction, record: events.Reserved | events.Denied
     ) -> Requirements:
         """Check the dates and details of a request in version 6, and return its requirements."""
-        self._has_dated_events, request = True, events.recorded_requirements_of(record) or ANY
+        request = events.recorded_requirements_of(record) or ANY
+        self._has_dated_events = True
         if problem := date_rules.find_oversized_field(request):
             self._report_violation("limit", f"{format_transaction(transaction)} {problem}")
         if problem := date_rules.find_date_problem(request, None if term.dated is None else term.dated.calendar):

@@ -68,10 +68,14 @@ def find_misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar 
     """Check that a new booking meets exactly on the days that its request states."""
     request = booking.request
     calendar = term_calendar or _senders_calendar(request)
-    first, last = (date.fromisoformat(day) if day else None for day in (request.first or request.since, request.last))
+    stated_first = request.first or request.since
+    first = date.fromisoformat(stated_first) if stated_first else None
+    last = date.fromisoformat(request.last) if request.last else None
     listed_dates = [(date.fromisoformat(day), start, end) for day, start, end in request.dates]
     expected_times = times_of(request.hours, request.weeks)
-    if stated_days := [day for day in (first, last, *(day for day, _, _ in listed_dates)) if day is not None]:
+    stated_days = [day for day in (first, last) if day is not None]
+    stated_days += [day for day, _, _ in listed_dates]
+    if stated_days:
         if calendar is None or not all(day in calendar for day in stated_days):
             return "states a day that is not within its term"
         if listed_dates and booking.skips_breaks:
@@ -92,7 +96,8 @@ def find_changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, cale
     if first_day is None or not old.hours:
         return None
     earlier_days = ~calendar.slot_mask_for_days(first_day)
-    old_days, new_days = (_days_in_effect(booking, calendar) & earlier_days for booking in (old, new))
+    old_days = _days_in_effect(old, calendar) & earlier_days
+    new_days = _days_in_effect(new, calendar) & earlier_days
     old_past_times, new_past = old.times & old_days, new.times & new_days
     if not old_past_times:
         return None

@@ -196,10 +196,12 @@ class DatedOccupancy:
 
     def _apply_closures(self, corrected: events.Corrected, scope: int, order: Sequence[str]) -> list[str]:
         """Close and reopen rooms, and return the single rooms that may now be closed while in use."""
-        closed_rooms, reopened_rooms = (
-            [single_room for position in positions for single_room in self._single_rooms_of(order[position])]
-            for positions in (corrected.closed, corrected.reopened)
-        )
+
+        def single_rooms_at(positions: Iterable[int]) -> list[str]:
+            return [room for position in positions for room in self._single_rooms_of(order[position])]
+
+        closed_rooms = single_rooms_at(corrected.closed)
+        reopened_rooms = single_rooms_at(corrected.reopened)
         self._closed_times |= {room: self._closed_times.get(room, 0) | scope for room in closed_rooms}
         self._closed_times |= {room: self._closed_times.get(room, 0) & ~scope for room in reopened_rooms}
         for position, is_closing, hours, weeks in corrected.closures:

@@ -30,7 +30,8 @@ def collisions_between(terms: Mapping[str, DatedOccupancy]) -> Iterator[str]:
         for room, uses in sorted(uses_of(name).items()):
             for other_room in _room_ids_in_other_term(room, terms[name], terms[other_name]):
                 other_uses = uses_of(other_name).get(other_room, {})
-                all_times, all_other_times = (reduce(or_, times.values(), 0) for times in (uses, other_uses))
+                all_times = reduce(or_, uses.values(), 0)
+                all_other_times = reduce(or_, other_uses.values(), 0)
                 if not _first_common_day(all_times, calendar, all_other_times, other_calendar):
                     continue
                 for (user, times), (other_user, other_times) in product(uses.items(), other_uses.items()):

@@ -119,13 +119,12 @@ def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[
     def name(room: int | None) -> str:
         return "" if room is None else catalog.ids[room]
 
+    moves = (events.PlacementMoved(*change) for change in changes)
     return tuple(
         PlacementChange(
             faculty_id, transaction_id_of(request_id), name(room), name(destination), hours, weeks
         ).as_simple_change()
-        for faculty_id, request_id, room, destination, hours, weeks, _ in (
-            events.PlacementMoved(*change) for change in changes
-        )
+        for faculty_id, request_id, room, destination, hours, weeks, _ in moves
     )
 
 
@@ -223,9 +222,8 @@ class _CorrectionAttempt:
     def _build_closure_event(self) -> events.Corrected:
         """Return the event without changes and amendments, listing only rooms whose closure changes."""
         catalog, command, scope = self._catalog, self._command, self._requested_changes.scope
-        rooms_to_close, rooms_to_reopen = (
-            [position_of(catalog, room) for room in rooms] for rooms in (command.closes, command.reopens)
-        )
+        rooms_to_close = [position_of(catalog, room) for room in command.closes]
+        rooms_to_reopen = [position_of(catalog, room) for room in command.reopens]
         room_closures = [
             events.ClosedFor(position_of(catalog, closure.room), closure.closes, closure.hours, closure.weeks)
             for closure in command.closures
@@ -519,10 +517,8 @@ class _CorrectionAttempt:
         if held := requests.find_held_room(rooms, free_rooms, unplaced_times, step.section.fit.times):
             text += f"; room {held.room} is held for pending request {held.request}, {held.name}"
             values |= held.to_reason_values()
-        names = [
-            truncate_reason(section_name(self._state, key))
-            for key in dict.fromkeys(failed_step.section.key for failed_step in failed_steps)
-        ]
+        failed_keys = dict.fromkeys(failed_step.section.key for failed_step in failed_steps)
+        names = [truncate_reason(section_name(self._state, key)) for key in failed_keys]
         if len(names) > 1:
             text += f"; {len(names)} sections have none: {', '.join(names)}"
             values["sections"] = names

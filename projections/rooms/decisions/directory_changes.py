@@ -52,7 +52,10 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
     transaction_id = command.transaction_id
     version = 1
     if isinstance(command.change, events.ImportAnswersSaved):
-        version = 3 if command.change.tables else 2 if command.change.titles else 1
+        if command.change.tables:
+            version = 3
+        elif command.change.titles:
+            version = 2
     if state.directory.format_level < required_level(type(command.change), version=version):
         return ReadResult(not_activated_result(transaction_id))
     if isinstance(command.change, events.ErasureOrdered):

@@ -97,7 +97,8 @@ class ExamSeating:
         old_rooms = [placement.room for placement in placements if placement.times.overlaps(times)]
         rooms = self._choose_rooms(exam, old_rooms, times)
         if seats_in(self._catalog, rooms) < exam.headcount:
-            parts = [part for span in spans_of(exam.fit.times or WHOLE_DAYS) if (part := times & Times((span,)))]
+            overlaps = (times & Times((span,)) for span in spans_of(exam.fit.times or WHOLE_DAYS))
+            parts = [part for part in overlaps if part]
             if len(parts) == 1:
                 weeks = dates.weeks_during(times.spans[0][0], times.spans[-1][1])
                 parts = [times.on_days((week,) * 7) for week in each_week(weeks)]

@@ -26,17 +26,15 @@ def changed_past_day(
     if not old.hours or not occurrences:
         return None
     later_days = calendar.days(occurrences[0].day)
-    old_past_times, new_past = (
-        requested_times(calendar, requirements.times) - later_days for requirements in (old, new)
-    )
+    old_past_times = requested_times(calendar, old.times) - later_days
+    new_past = requested_times(calendar, new.times) - later_days
     if not old_past_times:
         return None
     changed_times = [old_past_times - new_past]
     if (old.weeks, old.first, old.dates) == (new.weeks, new.first, new.dates):
         changed_times.append(new_past - old_past_times)
-    old_rooms, new_rooms = (
-        {room: times & old_past_times for room, times, _ in rooms} for rooms in (section.original, result.placements)
-    )
+    old_rooms = {room: times & old_past_times for room, times, _ in section.original}
+    new_rooms = {room: times & old_past_times for room, times, _ in result.placements}
     for room in old_rooms | new_rooms:
         old_times = old_rooms.get(room, NEVER)
         new_times = new_rooms.get(room, NEVER)

@@ -272,9 +272,11 @@ def decide_answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
         return ReadResult(unknown_result(transaction_id))
     faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
-    finished_transactions = [
-        (owner, outcome) for owner in faculty_ids if (outcome := state.find_outcome(owner, request_id)) is not None
-    ]
+    finished_transactions = []
+    for owner in faculty_ids:
+        outcome = state.find_outcome(owner, request_id)
+        if outcome is not None:
+            finished_transactions.append((owner, outcome))
     if len(finished_transactions) > 1:
         reason = "several faculties have used this transaction id; send faculty_id"
         return ReadResult(invalid_result(transaction_id, commands.AMBIGUOUS, reason))

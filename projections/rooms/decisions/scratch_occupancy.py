@@ -30,7 +30,8 @@ class FreeRooms:
 
     def copy(self) -> FreeRooms:
         duplicate = copy(self)
-        duplicate.left, duplicate.timetable = self.left.copy(), self.timetable.copy()
+        duplicate.left = self.left.copy()
+        duplicate.timetable = self.timetable.copy()
         return duplicate
 
     def free_at(self, hours: Hours) -> int:

@@ -169,12 +169,12 @@ def _moved_week_one_reason(
             f"week 1 must still begin on {week_one}, because rooms have been closed, moved or released for some dates"
         )
         return DetailedReason.of(text, ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one})
-    first_days = {
-        schedule: meetings[0].day
-        for schedule, own_calendar in bookings.calendars.items()
-        if own_calendar.week_one_start != calendar.week_one_start
-        and (meetings := own_calendar.occurrences(Times.of(schedule.hours)))
-    }
+    first_days = {}
+    for schedule, own_calendar in bookings.calendars.items():
+        if own_calendar.week_one_start == calendar.week_one_start:
+            continue
+        if meetings := own_calendar.occurrences(Times.of(schedule.hours)):
+            first_days[schedule] = meetings[0].day
     if not first_days:
         return None
     shifted = bookings.with_schedules(first_days)

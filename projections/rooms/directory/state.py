@@ -270,7 +270,9 @@ class Directory:
         if len(later_fields) > 4:
             directory.import_answers = [events.ImportAnswersSaved(*fields) for fields in later_fields[4]]
         if len(later_fields) > 5:
-            directory.time_zone, directory.earlier_time_zones = later_fields[5], list(later_fields[6])
+            directory.time_zone = later_fields[5]
+            directory.earlier_time_zones = list(later_fields[6])
         if len(later_fields) > 7:
-            directory.pending_erasures, directory.first_session_generation = dict(later_fields[7]), later_fields[8]
+            directory.pending_erasures = dict(later_fields[7])
+            directory.first_session_generation = later_fields[8]
         return directory

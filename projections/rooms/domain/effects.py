@@ -51,11 +51,11 @@ class BookingState(NamedTuple):
 
     def rooms_during(self, times: Times) -> dict[Room, Times]:
         """Return the part of `times` at which the booking has each of its rooms."""
-        return {
-            self.catalog.rooms[placement.room]: common_times
-            for placement in self.placements
-            if (common_times := placement.times & times)
-        }
+        rooms = {}
+        for placement in self.placements:
+            if common_times := placement.times & times:
+                rooms[self.catalog.rooms[placement.room]] = common_times
+        return rooms
 
 
 class _OneRoomState(BookingState):
@@ -123,7 +123,8 @@ class BookingEffect(NamedTuple):
     @property
     def room_changes(self) -> list[RoomChange]:
         """`moved`, and the added meetings that replace removed ones in another room."""
-        old_rooms, new_rooms = ([room for room, _ in meetings if room] for meetings in (self.removed, self.added))
+        old_rooms = [room for room, _ in self.removed if room]
+        new_rooms = [room for room, _ in self.added if room]
         vacated_rooms = (room for room in old_rooms if room not in new_rooms)
         replacements = [
             RoomChange(next(vacated_rooms, None), room, dated_times)
@@ -201,7 +202,8 @@ def _meetings_by_room(booking: BookingState, times: Times) -> list[Meetings]:
 def _room_changes(old_booking: BookingState, new_booking: BookingState, times: Times) -> Iterator[RoomChange]:
     """Pair the rooms that meetings leave with those that they get, classrooms with classrooms and labs with labs."""
     for as_lab in (False, True):
-        old_rooms, new_rooms = (_times_by_room(booking, times, as_lab) for booking in (old_booking, new_booking))
+        old_rooms = _times_by_room(old_booking, times, as_lab)
+        new_rooms = _times_by_room(new_booking, times, as_lab)
         arrivals = _subtract_times(new_rooms, _times_by_room(old_booking, times))
         for room, departure in _subtract_times(old_rooms, _times_by_room(new_booking, times)).items():
             remaining_times = departure
@@ -228,4 +230,8 @@ def _times_by_room(booking: BookingState, times: Times, as_lab: bool | None = No
 
 
 def _subtract_times(rooms: Mapping[str, Times], excluded_times: Mapping[str, Times]) -> dict[str, Times]:
-    return {room: remainder for room, times in rooms.items() if (remainder := times - excluded_times.get(room, NEVER))}
+    remaining = {}
+    for room, times in rooms.items():
+        if remainder := times - excluded_times.get(room, NEVER):
+            remaining[room] = remainder
+    return remaining

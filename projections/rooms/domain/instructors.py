@@ -180,10 +180,13 @@ def _successions(old: Requirements, new: Requirements, calendar: TermCalendar | 
     if calendar is None:  # only the weekdays matter, so any Monday will do
         calendar = week_numbering_calendar(Requirements(term_start="2001-01-01"), None)
     assert calendar is not None
-    return [
-        [(span_on_date(*source, calendar), span_on_date(*meeting, calendar)) for meeting, source in sources.items()]
-        for sources in Series.of(new, calendar).predecessors_in(Series.of(old, calendar))
-    ]
+    successions = []
+    for sources in Series.of(new, calendar).predecessors_in(Series.of(old, calendar)):
+        pairs = [
+            (span_on_date(*source, calendar), span_on_date(*meeting, calendar)) for meeting, source in sources.items()
+        ]
+        successions.append(pairs)
+    return successions
 
 
 def _follow(successions: Iterable[tuple[Span, Span]], old_times: Times, times: Times) -> Times:

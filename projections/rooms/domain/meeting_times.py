@@ -232,13 +232,11 @@ def weekdays_by_time(hours: Hours) -> Mapping[tuple[int, int], Sequence[int]]:
 def format_hours_compactly(hours: Hours) -> str:
     """Format meeting times compactly for tables: `MO WE 08:00-09:50, FR 10:00-12:00`."""
     weeks = f" in weeks {', '.join(week_texts(weeks_in(hours)))}" if weeks_in(hours) else ""
-    return (
-        ", ".join(
-            f"{' '.join(DAYS[day] for day in days)} {_format_time_range(*times)}"
-            for times, days in weekdays_by_time(hours).items()
-        )
-        + weeks
-    )
+    patterns = []
+    for times, days in weekdays_by_time(hours).items():
+        day_names = " ".join(DAYS[day] for day in days)
+        patterns.append(f"{day_names} {_format_time_range(*times)}")
+    return ", ".join(patterns) + weeks
 
 
 def format_time_of_day(minutes: int) -> str:
@@ -255,7 +253,8 @@ def parse_meeting_times(texts: Iterable[str]) -> Hours:
         if meeting is None:
             raise ValueError(HOURS_RULE)
         midnight = DAYS.index(meeting[1]) * SLOTS_A_DAY
-        start, end = (_slot_number(meeting[hour], meeting[hour + 1]) for hour in (2, 4))
+        start = _slot_number(meeting[2], meeting[3])
+        end = _slot_number(meeting[4], meeting[5])
         if end > SLOTS_A_DAY:
             raise ValueError(HOURS_RULE)
         spans.append((midnight + start, midnight + end))

@@ -144,7 +144,8 @@ def find_renamed_buildings(before: Catalog, listed: Catalog, new_ids: Mapping[st
     for room in before.current_rooms:
         if new_building := new_buildings.get(new_ids.get(room.id, room.id)):
             pairs.add((room.building, new_building))
-    old_counts, new_counts = Counter(old for old, _ in pairs), Counter(new for _, new in pairs)
+    old_counts = Counter(old for old, _ in pairs)
+    new_counts = Counter(new for _, new in pairs)
     return {old: new for old, new in sorted(pairs) if old != new and old_counts[old] == new_counts[new] == 1}
 
 
@@ -177,7 +178,8 @@ def guess_renamed_rooms(
 
 def _removed_and_added_rooms(old_catalog: Catalog, new_catalog: Catalog) -> tuple[dict[str, Room], dict[str, Room]]:
     """Return the rooms that a new room list removes and those that it adds, each keyed by id."""
-    old_rooms, new_rooms = ({room.id: room for room in catalog.current_rooms} for catalog in (old_catalog, new_catalog))
+    old_rooms = {room.id: room for room in old_catalog.current_rooms}
+    new_rooms = {room.id: room for room in new_catalog.current_rooms}
     return (
         {name: room for name, room in old_rooms.items() if name not in new_rooms},
         {name: room for name, room in new_rooms.items() if name not in old_rooms},
@@ -196,7 +198,8 @@ def _are_similar_room_ids(room_id: str, other_id: str) -> bool:
     """
     if numbers := _NUMBERS.findall(normalize_name(room_id)):
         return numbers == _NUMBERS.findall(normalize_name(other_id))
-    words, other_words = (set(_WORDS.findall(normalize_name(name))) for name in (room_id, other_id))
+    words = set(_WORDS.findall(normalize_name(room_id)))
+    other_words = set(_WORDS.findall(normalize_name(other_id)))
     return words <= other_words or other_words <= words
 
 

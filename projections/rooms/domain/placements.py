@@ -64,7 +64,12 @@ def selection_of(catalog: Catalog, placements: Iterable[Placement]) -> Selection
     labs: list[int] = []
     mobile_labs: list[int] = []
     for room, _, as_lab in placements:
-        (classrooms if not as_lab else labs if catalog.rooms[room].kind == LAB else mobile_labs).append(room)
+        if not as_lab:
+            classrooms.append(room)
+        elif catalog.rooms[room].kind == LAB:
+            labs.append(room)
+        else:
+            mobile_labs.append(room)
     return tuple(classrooms), tuple(labs), tuple(mobile_labs)
 
 

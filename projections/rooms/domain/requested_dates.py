@@ -157,9 +157,9 @@ def series_days(requirements: Requirements, calendar: TermCalendar | None) -> Ti
     days = ALWAYS.on_days((requirements.weeks or ALL_WEEKS,) * len(DAYS))
     if calendar is None:
         return days
-    first, last = (
-        parse_date(day) if day else None for day in (requirements.first or requirements.since, requirements.last)
-    )
+    stated_first = requirements.first or requirements.since
+    first = parse_date(stated_first) if stated_first else None
+    last = parse_date(requirements.last) if requirements.last else None
     return (days & calendar.days(first, last)) - all_day_times(map(parse_date, requirements.cancelled), calendar)
 
 
@@ -212,7 +212,12 @@ def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:
     if not are_valid_hours(hours):  # meetings on different dates may overlap within the week
         by_day = groupby(sorted(spans), key=lambda span: span[0] // SLOTS_A_DAY)
         days = [list(day_spans) for _, day_spans in by_day]
-        hours = sorted_hours((day_spans[0][0], max(end for _, end, _ in day_spans)) for day_spans in days)
+        extents = []
+        for day_spans in days:
+            earliest_start = day_spans[0][0]
+            latest_end = max(end for _, end, _ in day_spans)
+            extents.append((earliest_start, latest_end))
+        hours = sorted_hours(extents)
     weeks = reduce(or_, (weeks for _, _, weeks in spans))
     if not are_valid_weeks(weeks):
         weeks = (1 << weeks.bit_length()) - (weeks & -weeks)

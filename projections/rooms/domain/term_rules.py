@@ -172,10 +172,8 @@ class TermRules(NamedTuple):
             for old_id, new_id in new_ids.items()
             if normalize_name(old_id) not in known_names
         }
-        request_rooms, without_approval = (
-            tuple(replacements.get(normalize_name(name), name) for name in names)
-            for names in (self.request_rooms, self.without_approval)
-        )
+        request_rooms = tuple(replacements.get(normalize_name(name), name) for name in self.request_rooms)
+        without_approval = tuple(replacements.get(normalize_name(name), name) for name in self.without_approval)
         return self._replace(request_rooms=request_rooms, without_approval=without_approval)
 
 

@@ -28,15 +28,15 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
         defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in added_fields)
         released_lengths = list(accumulate(map(len, (names, *later)), initial=length))[:-1]
         # For each length that an instance may have: the shorter ones, and the defaults that they leave out.
-        omissible = {
-            size: [(end, defaults[end - length : size - length]) for end in released_lengths if end < size]
-            for size in (*released_lengths, len(fields))
-        }
+        omissible = {}
+        for size in (*released_lengths, len(fields)):
+            shorter_lengths = [end for end in released_lengths if end < size]
+            omissible[size] = [(end, defaults[end - length : size - length]) for end in shorter_lengths]
         # For each number of values that ends with an added field: the defaults that complete that field's group.
-        paddings = {
-            count: defaults[count - length : min(size for size in omissible if size >= count) - length]
-            for count in range(length + 1, len(fields) + 1)
-        }
+        paddings = {}
+        for count in range(length + 1, len(fields) + 1):
+            group_end = min(size for size in omissible if size >= count)
+            paddings[count] = defaults[count - length : group_end - length]
 
         positions = {name: position for position, name in enumerate(fields)}
         required_count = len(fields) - len(tuple_type._field_defaults)
@@ -81,7 +81,9 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
         def _repr(self: Any) -> str:
             return f"{tuple_type.__name__}({', '.join(map('{}={!r}'.format, fields, self))})"
 
-        tuple_type.__new__, tuple_type._make, tuple_type.__repr__ = _new, classmethod(_make), _repr
+        tuple_type.__new__ = _new
+        tuple_type._make = classmethod(_make)
+        tuple_type.__repr__ = _repr
         tuple_type._asdict, tuple_type._replace, tuple_type.__replace__ = _asdict, _replace, _replace
         tuple_type._build = partial(without_trailing_defaults, tuple_type)
         for index, (name, default) in enumerate(zip(added_fields, defaults, strict=True), start=length):

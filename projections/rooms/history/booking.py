@@ -400,8 +400,11 @@ class BookingStep(NamedTuple):
 
     def effect(self, today: date | None = None) -> BookingEffect:
         """Return the meetings and values that changed. A booking has no meetings before its confirmation."""
-        before, after = (
-            booking.to_state() if booking.confirmed_seq else booking.to_state()._replace(released=ALWAYS)
-            for booking in self
-        )
+
+        def confirmed_state(booking: Booking) -> BookingState:
+            state = booking.to_state()
+            return state if booking.confirmed_seq else state._replace(released=ALWAYS)
+
+        before = confirmed_state(self.before)
+        after = confirmed_state(self.after)
         return with_altered_past(effect_between(before, after, today), self.after.history.moment(self.seq))

@@ -197,22 +197,20 @@ class RequestColumns:
         )
         other_values = (tuple(getattr(self, name).values) for name in _INTERNED)
         columns = (*_COLUMNS, *_MOMENT_COLUMNS) if self._moment_seqs else _COLUMNS
+        versions_by_row = []
+        for row, versions in self.versions.items():
+            plain_versions = tuple(
+                (seq, parameters_index, tuple(map(Placement.to_plain, rooms)))
+                for seq, parameters_index, rooms in versions
+            )
+            versions_by_row.append((row, plain_versions))
         return (
             tuple(bytes(memoryview(getattr(self, name))) for name in columns),
             tuple(tuple(getattr(self, name).items()) for name in _TABLES),
             (tuple(self.askers.values), self.wishes.to_plain(), *other_values),
             tuple(catalog.rows.to_plain() for catalog in self._catalogs.values()),
             tuple(term.to_plain() for term in self.terms.values()),
-            tuple(
-                (
-                    row,
-                    tuple(
-                        (seq, parameters_index, tuple(map(Placement.to_plain, rooms)))
-                        for seq, parameters_index, rooms in versions
-                    ),
-                )
-                for row, versions in self.versions.items()
-            ),
+            tuple(versions_by_row),
             tuple(self.moves),
             tuple(self.epochs),
             tuple(self._deadline_extensions),
@@ -245,12 +243,10 @@ class RequestColumns:
         self.askers.restore(map(Requester._make, requesters))
         for (name, factory), values in zip(_INTERNED.items(), other_values, strict=False):
             getattr(self, name).restore(factory(*value) for value in values)
-        self._catalogs = {
-            catalog.catalog_id: catalog for catalog in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)
-        }
-        self.terms = {
-            term.name: term for term in (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
-        }
+        restored_catalogs = (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)
+        self._catalogs = {catalog.catalog_id: catalog for catalog in restored_catalogs}
+        restored_terms = (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
+        self.terms = {term.name: term for term in restored_terms}
         closed_terms = {name: term for name, term in self.terms.items() if term.closed_seq is not None}
         self.wishes.restore(parameters, closed_terms)
         self._restore_versions(versions)
@@ -287,7 +283,8 @@ class RequestColumns:
         if len(later_fields) > 2:
             self.rule_records.restore(later_fields[2])
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
-        self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
+        self.unsatisfiable = set(unsatisfiable)
+        self.dismissed = dict(dismissed)
         self._undone_dismissals = {row: list(seqs) for row, seqs in undone}
         for row, seq in chain(dismissed, ((row, seq) for row, seqs in undone for seq, _ in seqs)):
             self._rows_by_correction[seq].add(row)

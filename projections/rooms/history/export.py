@@ -101,7 +101,9 @@ class EventExporter:
         if (moment := moment_of(entry)) is not None:
             body["moment"] = str(moment)
         if (stamp := stamp_of(entry)) is not None:
-            body |= {name: value for name in ("role", "owner", "cause", "reason") if (value := getattr(stamp, name))}
+            for name in ("role", "owner", "cause", "reason"):
+                if value := getattr(stamp, name):
+                    body[name] = value
         return body
 
     def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:

@@ -154,7 +154,8 @@ class HistoryLookups(RoomOccupants):
             marks.update(term.given.get(position, ()))
             marks.update(reassignment.mark for reassignment in term.moved.get(position, ()))
         seq = self.seq if at is None else at
-        return [Booking(self, row, seq) for row in sorted({mark // 2 for mark in marks})]
+        rows = sorted({mark // 2 for mark in marks})
+        return [Booking(self, row, seq) for row in rows]
 
     def revised_bookings(self, term: str, at: int | None = None) -> list[Booking]:
         """Return a term's bookings that a correction has moved or amended, oldest first."""

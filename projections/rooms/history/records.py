@@ -236,7 +236,9 @@ class TermRoomHistory:
             calendars,
         ) = plain
         term = cls(name, catalogs[catalog_ids[0][1]], opened_seq)
-        term.closed_seq, term.former, term.shared = closed_seq, dict(former_names), set(shared_positions)
+        term.closed_seq = closed_seq
+        term.former = dict(former_names)
+        term.shared = set(shared_positions)
         term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in catalog_ids]
         term._closed_mask_history = [(seq, int.from_bytes(closed_mask, "big")) for seq, closed_mask in closings]
         term.given = {position: array("I", marks) for position, marks in proposal_marks}

@@ -53,4 +53,5 @@ class RuleRecords:
         for row, owner in owners:
             self.add_owner(row, owner)
         self.rejections = {row: Rejection(*fields) for row, fields in rejections}
-        self._role_seqs, self._roles = array("I", role_seqs), bytearray(roles)
+        self._role_seqs = array("I", role_seqs)
+        self._roles = bytearray(roles)

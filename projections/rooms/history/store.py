@@ -60,7 +60,8 @@ __all__ = [
 
 _KIND_NUMBERS: Final = {kind: number for number, kind in enumerate(KINDS)}
 _ENDINGS: Final = {kind: RESULTS.index(kind.lower()) for kind in ("Confirmed", "Rejected", "Expired", "Released")}
-_HELD, _DENIED = RESULTS.index(HELD), RESULTS.index(DENIED)
+_HELD = RESULTS.index(HELD)
+_DENIED = RESULTS.index(DENIED)
 
 _Subject: TypeAlias = tuple[int, int]
 """An event's entries in `RequestHistory.kinds` and `RequestHistory.subjects`."""
@@ -302,9 +303,8 @@ class RequestHistory(HistoryLookups):
         old_closures = term.closures_at(self.seq)
         closures = closures_after(correction, term.catalog, lambda room: old_closures.get(room, NEVER))
         term.change_closures(self.seq, closures, closure_scopes(correction, term.catalog))
-        closed_rooms, reopened_rooms = (
-            {closure[0] for closure in correction.closures if closure[1] == is_closing} for is_closing in (True, False)
-        )
+        closed_rooms = {room for room, is_closing, _, _ in correction.closures if is_closing}
+        reopened_rooms = {room for room, is_closing, _, _ in correction.closures if not is_closing}
         counts = {
             "moved": len(moves),
             "closed": len(correction.closed) + len(closed_rooms),

@@ -58,6 +58,10 @@ def catalog_index(catalog: Catalog) -> CatalogIndex:
     for position in rooms:
         buildings[catalog.building_at[position]].append(position)
     seats = sorted({room.seats for room in rooms.values()})
+
+    def rooms_with_seats(min_seats: int) -> int:
+        return _bitmask(position for position, room in rooms.items() if room.seats >= min_seats)
+
     return CatalogIndex(
         everywhere=_build_search_area(catalog, list(rooms)),
         buildings=[_build_search_area(catalog, positions) for positions in buildings],
@@ -65,9 +69,7 @@ def catalog_index(catalog: Catalog) -> CatalogIndex:
         joined=_bitmask(position for position, room in rooms.items() if room.parts),
         labelled=dict(labelled),
         seats=seats,
-        with_seats=[
-            _bitmask(position for position, room in rooms.items() if room.seats >= min_seats) for min_seats in seats
-        ],
+        with_seats=[rooms_with_seats(min_seats) for min_seats in seats],
     )
 
 
@@ -177,7 +179,9 @@ def best_fit(
         classrooms = min(classrooms, len(rooms))
     best_rooms: Sequence[Sequence[_Ranked]] = rooms, real_labs
     best_rooms = _choose_in_one_building(catalog, fit, (classroom_pool, lab_pool), best_rooms) or best_rooms
-    chosen_classrooms, chosen_labs = (tuple(sorted(position for _, position in ranked)) for ranked in best_rooms)
+    ranked_classrooms, ranked_labs = best_rooms
+    chosen_classrooms = tuple(sorted(position for _, position in ranked_classrooms))
+    chosen_labs = tuple(sorted(position for _, position in ranked_labs))
     return RoomSelection(chosen_classrooms[:classrooms], chosen_labs, chosen_classrooms[classrooms:])
 
 

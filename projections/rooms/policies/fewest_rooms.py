@@ -137,16 +137,18 @@ def _largest_rooms(candidates: Sequence[Room], spaces: Mapping[Room, int], peopl
         order |= dict.fromkeys([*(room for room in candidates if room.id in joined.parts), joined])
     # Of the rooms that share no space, only the largest can be needed.
     separate = sorted((room for room in candidates if room not in order), key=lambda room: room.seats)[::-1]
-    del separate[min(_ROOMS_MAX, 1 + sum(seats < people for seats in accumulate(room.seats for room in separate))) :]
+    running_totals = accumulate(room.seats for room in separate)
+    needed_count = 1 + sum(seats < people for seats in running_totals)
+    del separate[min(_ROOMS_MAX, needed_count) :]
     steps, later_space = [], 0
     for room in order:
         steps.append((room, later_space))
         later_space |= spaces[room]
     # The selection with the most seats, by its number of rooms and the space that it denies to later candidates.
-    best: dict[tuple[int, int], tuple[int, tuple[Room, ...]]] = {
-        (count, 0): (seats, tuple(separate[:count]))
-        for count, seats in enumerate(accumulate((room.seats for room in separate), initial=0))
-    }
+    best: dict[tuple[int, int], tuple[int, tuple[Room, ...]]] = {}
+    seat_totals = accumulate((room.seats for room in separate), initial=0)
+    for count, seats in enumerate(seat_totals):
+        best[count, 0] = seats, tuple(separate[:count])
     for room, later_space in reversed(steps):
         previous, best = best, {}
         for (count, used), (seats, rooms) in previous.items():

@@ -110,9 +110,9 @@ class Allocation:
 
     def rename(self, names: Mapping[str, str]) -> None:
         """Rename rooms, given a mapping from old to new names."""
-        self.classrooms, self.labs, self.mobile = (
-            [names.get(room, room) for room in rooms] for rooms in (self.classrooms, self.labs, self.mobile)
-        )
+        self.classrooms = [names.get(room, room) for room in self.classrooms]
+        self.labs = [names.get(room, room) for room in self.labs]
+        self.mobile = [names.get(room, room) for room in self.mobile]
         self.placements = tuple(
             RoomPlacement(names.get(room, room), dated_times) for room, dated_times in self.placements
         )

@@ -126,7 +126,7 @@ class Availability:
 
     def _hourly_rooms(self, building: str | None, positions: Sequence[int], free: Sequence[int]) -> HourlyRooms:
         rooms = self.catalog.rooms
-        by_hour = {
-            hour: [rooms[position] for position in positions if mask >> position & 1] for hour, mask in enumerate(free)
-        }
+        by_hour = {}
+        for hour, mask in enumerate(free):
+            by_hour[hour] = [rooms[position] for position in positions if mask >> position & 1]
         return HourlyRooms(building, [rooms[position] for position in positions], by_hour)

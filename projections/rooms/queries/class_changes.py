@@ -237,7 +237,9 @@ class _Comparison(NamedTuple):
         new = [each for each in changes if each.after.row in new_rows and self._meetings(each.after)]
         if ended:  # after an interruption, the replacements are already in force
             continued = (each for each in changes if each.after.row not in new_rows and each.after.state == CONFIRMED)
-            new += [each for each in continued if any(old.row in ended_rows for old in each.after.replaced_bookings)]
+            for step in continued:
+                if any(old.row in ended_rows for old in step.after.replaced_bookings):
+                    new.append(step)
         is_replacement = bool(ended and new)
         for change in changed_meetings(ended, new, self.now) if is_replacement else (*ended, *new):
             before, after = change

@@ -175,7 +175,8 @@ class _TermSchedule:
         self._history = history
         self._term = history.terms[name]
         self.seq = self._term.last_seq or history.seq
-        self.catalog, self._calendar = self._term.catalog_at(self.seq), self._term.calendar_at(self.seq)
+        self.catalog = self._term.catalog_at(self.seq)
+        self._calendar = self._term.calendar_at(self.seq)
         self._requested_times = cache(partial(_requested_times_on, self._calendar))
         self._closed_at = None if self._calendar is None else history.closing_moment(self._term, history.seq)
 

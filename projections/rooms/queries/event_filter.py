@@ -135,7 +135,8 @@ class EventFilter:
 
     def _matches_revision(self, step: BookingStep) -> bool:
         old_times, new_times = map(self._times_by_room, step)
-        old_values, new_values = (self._correctable_values(booking.requirements) for booking in step)
+        old_values = self._correctable_values(step.before.requirements)
+        new_values = self._correctable_values(step.after.requirements)
         affects_all_meetings = old_values != new_values or step.kind == DISMISSED
         for position in old_times.keys() | new_times.keys():
             before = old_times.get(position, NEVER)

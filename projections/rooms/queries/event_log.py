@@ -69,7 +69,8 @@ class EventLogReader:
         seqs = takewhile(lambda seq: seq > after, seqs)
         if matches is not None:
             seqs = filter(matches, seqs)
-        return [event for seq in islice(seqs, limit) if (event := self.event(seq)) is not None]
+        page = map(self.event, islice(seqs, limit))
+        return [event for event in page if event is not None]
 
     def moves(self, seq: int) -> Iterator[tuple[str, str, str | None]]:
         """Yield (program and section, old room, new room) for each change of a correction.

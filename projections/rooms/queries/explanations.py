@@ -162,11 +162,10 @@ def _build_blocking_request(
     occupant_meetings = (
         meetings(requirements.hours) if requirements.hours else chain.from_iterable(map(meetings, hours_in_room))
     )
-    conflicts = {
-        meeting
-        for meeting in occupant_meetings
-        if hours_overlap(meeting, requested_hours) and any(hours_overlap(meeting, hours) for hours in hours_in_room)
-    }
+    conflicts = set()
+    for meeting in occupant_meetings:
+        if hours_overlap(meeting, requested_hours) and any(hours_overlap(meeting, hours) for hours in hours_in_room):
+            conflicts.add(meeting)
     weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
     return _blocker(history.booking(holder.row), restrict_to_weeks(sorted_hours(conflicts), weeks))
 

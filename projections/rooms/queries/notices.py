@@ -214,7 +214,8 @@ def _steps_of_new_dates(history: RequestHistory, seq: int) -> Iterator[BookingSt
         if step.after.state not in (CONFIRMED, DENIED):
             continue
         if (hours := step.after.hours) not in differs_by_hours:
-            old_meetings, new_meetings = (each.dated_times(Times.of(hours)).occurrences() for each in step)
+            old_meetings = step.before.dated_times(Times.of(hours)).occurrences()
+            new_meetings = step.after.dated_times(Times.of(hours)).occurrences()
             differs_by_hours[hours] = old_meetings != new_meetings
         if differs_by_hours[hours]:
             yield step

@@ -35,13 +35,13 @@ def terms_on(history: RequestHistory, day: date, preferred: str | None, *, with_
 
     Every question about a date that names no term is answered from these. `with_closed` appends closed terms.
     """
-    terms = [
-        term
-        for term in reversed(history.terms.values())
-        if (calendar := term.calendar_at(history.seq)) is not None
-        and day in calendar
-        and (with_closed or term.closed_seq is None)
-    ]
+    terms = []
+    for term in reversed(history.terms.values()):
+        calendar = term.calendar_at(history.seq)
+        if calendar is None or day not in calendar:
+            continue
+        if with_closed or term.closed_seq is None:
+            terms.append(term)
     terms.sort(key=lambda term: (term.closed_seq is not None, term.name != preferred))
     return [term.name for term in terms]
 

@@ -120,11 +120,9 @@ def pending_decisions(
     candidates += crowded.values()
     candidates += _cross_term_collisions(history, term)
     candidates += _sections_of_removed_people(history, term, today, minute)
-    candidates += [
-        pending_section
-        for section in query.over_capacity_sections()
-        if (pending_section := _build_over_capacity_section(section, availability, remaining_times))
-    ]
+    for placed_section in query.over_capacity_sections():
+        if pending_section := _build_over_capacity_section(placed_section, availability, remaining_times):
+            candidates.append(pending_section)
     upcoming_sections = (
         pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
     )

@@ -268,11 +268,9 @@ class PlacementQuery:
         room_mask = catalog.bits[catalog.ids.index(room)]
         rooms = {catalog.ids[position]: position for position, bits in enumerate(catalog.bits) if bits & room_mask}
         sections = self._confirmed_sections(self._history.bookings_in_rooms(term, rooms.values(), self._seq))
-        sections += [
-            section
-            for section in self.released_sections
-            if any(placed_room in rooms for placed_room, _ in section.placements)
-        ]
+        for section in self.released_sections:
+            if any(placed_room in rooms for placed_room, _ in section.placements):
+                sections.append(section)
         if self.calendar is not None:
             first = max(first, self.calendar.first)
             last = min(last, self.calendar.last)

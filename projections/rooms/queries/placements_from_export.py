@@ -96,10 +96,8 @@ class ExportedPlacements:
             event, lambda key: (self._requirements[key], _placements(active[key], self._requirements[key], index))
         ).items():
             allocation, self._requirements[key] = active[key], requirements
-            allocation.hours, allocation.weeks = (
-                hour_texts(requirements.hours) or (),
-                week_texts(requirements.weeks) or (),
-            )
+            allocation.hours = hour_texts(requirements.hours) or ()
+            allocation.weeks = week_texts(requirements.weeks) or ()
             as_labs = [ids[placement.room] for placement in placements if placement.as_lab]
             allocation.classrooms = [ids[placement.room] for placement in placements if not placement.as_lab]
             allocation.labs = [room for room in as_labs if self._room_kinds[room] == LAB]
@@ -123,7 +121,9 @@ def _parse_period(body: _Body) -> tuple[Hours, Weeks]:
 
 def _parse_amendment(body: _Body) -> Amended:
     values = _parse_requirement_fields(body)
-    seats, hours, weeks = (values.pop(name) for name in ("seats", "hours", "weeks"))
+    seats = values.pop("seats")
+    hours = values.pop("hours")
+    weeks = values.pop("weeks")
     return Amended(*_transaction_key(body), seats, hours, weeks, tuple(values.items()))
 
 

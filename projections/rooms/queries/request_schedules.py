@@ -176,11 +176,12 @@ def limited_closures(
     With `today`, a closure that is over is left out, and so is one that covers the rest of the term.
     """
     closures = PlacementQuery(history, term, seq).closures(today) if term in history.terms else ()
-    return {
-        closure.room: closure
-        for closure in closures
-        if (upcoming := upcoming_times(closure.when, ANY, today)) is not None and upcoming.stored != ALWAYS
-    }
+    limited = {}
+    for closure in closures:
+        upcoming = upcoming_times(closure.when, ANY, today)
+        if upcoming is not None and upcoming.stored != ALWAYS:
+            limited[closure.room] = closure
+    return limited
 
 
 def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[ClosureUpdate]:
@@ -201,10 +202,8 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
 def _build_revision(step: BookingStep) -> Revision:
     ids = step.after.term.catalog.ids
     previous_schedule, result = map(schedule_of_booking, step)
-    old_times, new_times = (
-        {room: dated_times.stored for room, dated_times in schedule.placements}
-        for schedule in (previous_schedule, result)
-    )
+    old_times = {room: dated_times.stored for room, dated_times in previous_schedule.placements}
+    new_times = {room: dated_times.stored for room, dated_times in result.placements}
     moves = []
     for move in step.moves:
         room, destination = "" if move.room is None else ids[move.room], None if move.to is None else ids[move.to]

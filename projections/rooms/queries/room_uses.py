@@ -115,9 +115,12 @@ def overlapping_terms(history: RequestHistory, term: TermRoomHistory, seq: int) 
     other_terms = (
         other for other in history.terms.values() if other is not term and not 0 < (other.closed_seq or 0) <= seq
     )
-    return [
-        other for other in other_terms if (dates := other.calendar_at(seq)) is not None and dates.overlaps(calendar)
-    ]
+    overlapping = []
+    for other in other_terms:
+        other_calendar = other.calendar_at(seq)
+        if other_calendar is not None and other_calendar.overlaps(calendar):
+            overlapping.append(other)
+    return overlapping
 
 
 def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:

@@ -83,11 +83,11 @@ class RoomVersion(NamedTuple):
         dated_times = DatedTimes(Times.of(self.fit.times), self.fit.times, _current_calendar(self))
         if not today_if_running(dated_times.calendar, day) or not upcoming_times(dated_times, self.fit, day):
             return self
-        placements = tuple(
-            placement._replace(times=upcoming.stored)
-            for placement in self.placements
-            if (upcoming := upcoming_times(dated_times._replace(stored=placement.times), self.fit, day))
-        )
+        remaining = []
+        for placement in self.placements:
+            if upcoming := upcoming_times(dated_times._replace(stored=placement.times), self.fit, day):
+                remaining.append(placement._replace(times=upcoming.stored))
+        placements = tuple(remaining)
         return self._replace(rooms=RoomSelection(*selection_of(self.catalog, placements)), placements=placements)
 
 

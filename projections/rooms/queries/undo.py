@@ -389,7 +389,8 @@ def _last_assignment_seq(booking: Booking, room: int) -> int:
 def _reversal_changes(reversal: _Reversal) -> Iterator[Change | PlacementChange]:
     catalog = reversal.booking.term.catalog
     for room, destination, times, _ in reversal.moves:
-        old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, destination))
+        old_room = "" if room is None else catalog.ids[room]
+        new_room = "" if destination is None else catalog.ids[destination]
         change = PlacementChange(*reversal.booking.key, old_room, new_room)
         # Without times, a room is added only to the meetings that lack one, or that lack seats.
         if times == Times.of(reversal.hours) and not (room is None and reversal.booking.headcount and reversal.hours):

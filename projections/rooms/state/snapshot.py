@@ -35,7 +35,8 @@ def save(state: WriteModel) -> Plain:
     the rules and requests of the terms that have rules, and the bookings' last changes.
     """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
-    dates = tuple((term.number, plain_dates) for term in state.terms.values() if (plain_dates := term.dates_to_plain()))
+    dates_by_term = ((term.number, term.dates_to_plain()) for term in state.terms.values())
+    dates = tuple((number, plain_dates) for number, plain_dates in dates_by_term if plain_dates)
     last_changes = state.last_changes_to_plain()
     return (
         tuple(sorted(state.catalogs.items())),
@@ -89,7 +90,8 @@ def load(saved: Any) -> WriteModel:
     state.replaced_catalogs = {number: list(old_catalogs) for number, old_catalogs in replaced_catalogs}
     dates = dict(term_dates)
     state.directory = Directory.from_plain(dates.pop(_DIRECTORY, ()))
-    state.catalogs, state.faculties = dict(catalogs), dict(faculties)
+    state.catalogs = dict(catalogs)
+    state.faculties = dict(faculties)
     for (faculty_id, program_id), name in programs:
         state.add_program(faculty_id, program_id, name)
     state.asked_as = dict(asked_as)

@@ -514,9 +514,9 @@ class Term:
         return self._occupancy(self.catalog.labs, self.held_labs, self.confirmed_labs, 0)
 
     def _occupancy(self, kind: int, held_rooms: int, confirmed_rooms: int, mobile: int) -> OccupancyCounts:
-        free_count, closed_count, shared_count = (
-            (room_mask & kind).bit_count() for room_mask in (self.free, self.closed, self.timetable.rooms)
-        )
+        free_count = (self.free & kind).bit_count()
+        closed_count = (self.closed & kind).bit_count()
+        shared_count = (self.timetable.rooms & kind).bit_count()
         return OccupancyCounts(free_count, held_rooms, confirmed_rooms, mobile, closed_count, shared_count)
 
     def dates_to_plain(self) -> tuple[Any, ...]:

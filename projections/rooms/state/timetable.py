@@ -251,7 +251,8 @@ class Timetable:
         """
         timetable = Timetable(calendar)
         conflicts = 0
-        timetable.rooms, timetable._allocation_counts = self.rooms, self._allocation_counts.copy()
+        timetable.rooms = self.rooms
+        timetable._allocation_counts = self._allocation_counts.copy()
         timetable._boundaries = self._boundaries
         unindexed = list(placements)
         for rooms, hours in allocations:
@@ -315,11 +316,9 @@ class Timetable:
         """Return an independent copy for trying out changes."""
         duplicate = Timetable(self.calendar)
         duplicate._dated_rooms = {interval: by_weeks.copy() for interval, by_weeks in self._dated_rooms.items()}
-        duplicate.rooms, duplicate._rooms_in_any_week, duplicate._allocation_counts = (
-            self.rooms,
-            self._rooms_in_any_week.copy(),
-            self._allocation_counts.copy(),
-        )
+        duplicate.rooms = self.rooms
+        duplicate._rooms_in_any_week = self._rooms_in_any_week.copy()
+        duplicate._allocation_counts = self._allocation_counts.copy()
         duplicate._boundaries = self._boundaries
         duplicate._rooms_by_week.update((week, by_interval.copy()) for week, by_interval in self._rooms_by_week.items())
         return duplicate

@@ -100,7 +100,8 @@ def _answer(
             f"--as {principal}: a command answers as an operator; coordinators use the web interface"
         )
     history = local_log(cluster).current()
-    bookings = {booking.number: booking for booking in (_find_request(history, text, cluster) for text in requests)}
+    named_bookings = (_find_request(history, text, cluster) for text in requests)
+    bookings = {booking.number: booking for booking in named_bookings}
     answers, rows = [], []
     for number, booking in bookings.items():
         rows.append({"request": number, "title": booking.name, "owner": booking.owner})

@@ -134,11 +134,8 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
     room_status = None
     if not lifecycles and (room := history.find_room_id(search_text)) is not None:
         tenures = RoomStatusQuery(history).history(room)
-        lifecycles = [
-            lifecycle
-            for tenure in reversed(tenures)
-            if (lifecycle := requests.lifecycle_of(tenure.request, today)) is not None
-        ]
+        occupants = (requests.lifecycle_of(tenure.request, today) for tenure in reversed(tenures))
+        lifecycles = [lifecycle for lifecycle in occupants if lifecycle is not None]
         state = _describe_room_state(history, room, today, was_allocated=bool(lifecycles))
         notes = _describe_closures(history, room, today) + _describe_faculty_restriction(history, room)
         room_status = f"{printable_text(room)} {state}.{notes}"
@@ -152,7 +149,8 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
         ]
         if not lifecycles:  # one section, such as "Algebra 02"
             sections = history.search(lambda booking: fold_for_search(booking.name) == name)
-            lifecycles = [found for each in sections if (found := requests.lifecycle_of(each.number, today))]
+            matches = (requests.lifecycle_of(section.number, today) for section in sections)
+            lifecycles = [lifecycle for lifecycle in matches if lifecycle]
         # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
         lifecycles = lifecycles or sorted(
             requests.find_by_id(expand_abbreviated_id(search_text, history.transaction_ids()), today), reverse=True
@@ -160,7 +158,7 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
         lifecycles = lifecycles or [
             lifecycle
             for lifecycle in requests.search(text=search_text, limit=history.seq, today=today)
-            if any(fold_for_search(search_text) in fold_for_search(text) for text in lifecycle.details.values())
+            if _has_detail_containing(lifecycle, search_text)
         ]
         if not lifecycles:
             raise OperationError(f"no transaction, room or program is called {search_text!r}", USAGE)
@@ -168,6 +166,10 @@ def _find_and_explain(history: RequestHistory, search_text: str, today: date, ot
         _explain_request(history, requests, lifecycle, today, other_room) for lifecycle in lifecycles[:SHOWN_MAX]
     ]
     return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
+
+
+def _has_detail_containing(lifecycle: RequestLifecycle, search_text: str) -> bool:
+    return any(fold_for_search(search_text) in fold_for_search(text) for text in lifecycle.details.values())
 
 
 def _describe_room_state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
@@ -256,7 +258,8 @@ def _explain_request(
     history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle, today: date, other_room: str | None
 ) -> ExplainedRequest:
     reason = build_explanation(history, lifecycle.number)
-    other_requests = [other for number in reason.others if (other := requests.lifecycle_of(number)) is not None]
+    other_lifecycles = map(requests.lifecycle_of, reason.others)
+    other_requests = [other for other in other_lifecycles if other is not None]
     shortfall = shortfall_of(history, lifecycle.number, reason, today)
     translate = get_translations(LANGUAGE)
     lifecycle_steps = list(describe_lifecycle_steps(history, lifecycle.number, translate))

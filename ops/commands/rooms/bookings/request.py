@@ -182,10 +182,12 @@ def _submit_request(cluster: ClusterOptions, booking: NewBooking, *, checks: boo
             else:
                 response = sender.request_rooms(faculty_id, request, check_name)
             next_request = resolve_mistake_warning(request, response)
-        elapsed_us, exit_code = sender.elapsed_us, _exit_code(response)
+        elapsed_us = sender.elapsed_us
+        exit_code = _exit_code(response)
     except KeyboardInterrupt:
         response = Res(request.transaction_id or "", UNKNOWN, None, "interrupted while waiting for the faculty")
-        elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
+        elapsed_us = int((time.monotonic() - start_s) * 1_000_000)
+        exit_code = INTERRUPTED
     if sender.was_faculty_unreachable:
         problem = f"could not connect to faculty {faculty_id} at {config.faculty(faculty_id).endpoint}"
         echo(f"note: {problem}; sent straight to the primary", err=True)

@@ -121,14 +121,16 @@ def list_rooms(
         print_closed_term_note(history, term_name, f"use --at {last_open_seq} --whole-term to see who had its rooms")
         is_about_dates = whole_term or weeks_in(hours)
         all_rows = _room_rows_for_term(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
-    selected_rows = [
-        row
-        for row in all_rows
-        if (not free or row["state"] == FREE)
-        and (not taken or row["transaction"] is not None or row["state"] in (HELD, TAKEN))
-        and (row["seats"] or 0) >= (seats or 0)
-        and all(has_feature(need, row["id"], row["building"], row["labels"]) for need in needs)
-    ]
+    selected_rows = []
+    for row in all_rows:
+        if free and row["state"] != FREE:
+            continue
+        if taken and row["transaction"] is None and row["state"] not in (HELD, TAKEN):
+            continue
+        if (row["seats"] or 0) < (seats or 0):
+            continue
+        if all(has_feature(need, row["id"], row["building"], row["labels"]) for need in needs):
+            selected_rows.append(row)
     if output == JSON:
         print_rows(selected_rows, COLUMNS, output)
     else:
@@ -172,7 +174,9 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
     hidden = {"transaction"} if output == TABLE else set()
     if not any(row["labels"] for row in selected_rows) and output == TABLE:
         hidden.add("labels")
-    hidden |= {column for column in ("kept_for", "group", "hours") if not any(row[column] for row in selected_rows)}
+    for column in ("kept_for", "group", "hours"):
+        if not any(row[column] for row in selected_rows):
+            hidden.add(column)
     rows = [
         {
             **row,

@@ -62,7 +62,8 @@ def _add_optional_room_argument(command: Command) -> Command:
 
     def call_with_room(*, room: str | None, data_dir: Path | None, **options: Any) -> Any:
         if room is not None and data_dir is None and is_standalone_log(Path(room)):
-            room, data_dir = None, LOG_DIRECTORY.convert(room, None, None)
+            data_dir = LOG_DIRECTORY.convert(room, None, None)
+            room = None
         return command(room=room, data_dir=data_dir, **options)
 
     wrapper: Any = update_wrapper(call_with_room, command)

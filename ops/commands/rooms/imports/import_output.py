@@ -298,12 +298,13 @@ def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: f
     """Print the totals, and the rows that were sent and got no rooms."""
     counts = Counter(row.status or "not asked" for row in report.rows)
     changed_ids = {row.transaction_id for row in report.results_by_kind[RowKind.CHANGED] if row.status == ACCEPTED}
+    released_count = sum(row.status == CANCELED for row in report.results_by_kind[RowKind.MISSING])
     effects = [
         f"{format_count(number, noun)} {effect}"
         for number, noun, effect in (
             (len(submission.applied_moves), "allocation", "moved"),
             (len(changed_ids | submission.amended_ids), "request", "changed"),
-            (sum(row.status == CANCELED for row in report.results_by_kind[RowKind.MISSING]), "missing row", "released"),
+            (released_count, "missing row", "released"),
         )
         if number
     ]

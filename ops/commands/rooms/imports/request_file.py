@@ -300,7 +300,8 @@ class _TerminalImport(ListImport):
             return None
         for row, earlier_row in zip(preview.rows, earlier.rows, strict=True):
             if not row.seq and current_rooms(row.result) != current_rooms(earlier_row.result):
-                new, old = (room_list(current_rooms(one.result), err=True) or "nothing" for one in (row, earlier_row))
+                new = room_list(current_rooms(row.result), err=True) or "nothing"
+                old = room_list(current_rooms(earlier_row.result), err=True) or "nothing"
                 name = section_name(row.wish.program, row.wish.fit)
                 echo(printable_text(f"line {row.wish.line}: {name} now gets {new} instead of {old}"), err=True)
         with redirect_stdout(sys.stderr):

@@ -102,13 +102,13 @@ def print_allocations(
     ]
     if output == TABLE:
         columns = COLUMNS + ENDING_COLUMNS if allocation_filter.include_ended else COLUMNS
-        details = (
-            _ROOM_HISTORY_DETAILS
-            if is_room_history
-            else _ENDED_DETAILS
-            if allocation_filter.include_ended
-            else _DETAILS
-        )
+        details: Sequence[str]
+        if is_room_history:
+            details = _ROOM_HISTORY_DETAILS
+        elif allocation_filter.include_ended:
+            details = _ENDED_DETAILS
+        else:
+            details = _DETAILS
         _print_table(history, map(_allocation_row, allocations), extra_fields, columns, details, skipped)
     else:
         has_changes = history.has_revisions or (skipped is not None and skipped.has_skipped_changes)
@@ -161,21 +161,23 @@ def print_changes(
     if output == TABLE:
         _print_table(history, rows, extra_fields, CHANGE_COLUMNS, list(optional_columns), skipped)
     else:
-        records = (
-            _allocation_fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS}
-            for change in changes
-        )
+        records = map(_change_fields, changes)
         _print_with_extra_fields(records, extra_fields, FIELDS + CHANGE_FIELDS, output)
+
+
+def _change_fields(change: AllocationChange) -> dict[str, Any]:
+    return _allocation_fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS}
 
 
 def print_records(records: Iterable[dict[str, Any]], fields: Sequence[str], output: str) -> None:
     """Print records in the given format. Their timestamps (µs since the Unix epoch) become dates in a spreadsheet."""
     if output == XLSX:
-        records = (
-            {name: local_datetime(value) if name in TIME_FIELDS and value else value for name, value in record.items()}
-            for record in records
-        )
+        records = map(_with_local_datetimes, records)
     print_rows(records, fields, output)
+
+
+def _with_local_datetimes(record: dict[str, Any]) -> dict[str, Any]:
+    return {name: local_datetime(value) if name in TIME_FIELDS and value else value for name, value in record.items()}
 
 
 def format_time_cell(ts_us: int | None) -> str | None:

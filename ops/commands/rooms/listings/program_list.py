@@ -165,11 +165,11 @@ def _rows_by_faculty(history: RequestHistory, term: str) -> list[Mapping[str, An
     totals: defaultdict[int, Counter[str]] = defaultdict(Counter)
     for (faculty_id, _), counts in _count_requests(history, term).items():
         totals[faculty_id].update(counts)
-    return [
-        {"faculty_id": faculty_id, "faculty": name}
-        | {column: totals[faculty_id][column] for column in FACULTY_COLUMNS[2:]}
-        for faculty_id, name in sorted(history.faculties.items())
-    ]
+    rows: list[Mapping[str, Any]] = []
+    for faculty_id, name in sorted(history.faculties.items()):
+        figures = {column: totals[faculty_id][column] for column in FACULTY_COLUMNS[2:]}
+        rows.append({"faculty_id": faculty_id, "faculty": name, **figures})
+    return rows
 
 
 def _rows_by_program(
@@ -185,16 +185,17 @@ def _rows_by_program(
     for (faculty_id, _), name in history.programs.items():
         names[faculty_id].add(name)
     extra_fields = _extra_fields_by_program(history, sections)
-    return {
-        key: {
-            "faculty": history.faculties[key[0]],
+    rows = {}
+    for key, name in sorted(history.programs.items()):
+        faculty_id, _ = key
+        rows[key] = {
+            "faculty": history.faculties[faculty_id],
             "program": name,
             **{column: counts[key][column] for column in COLUMNS[2:-1]},
-            "alike": names[key[0]].similar_names(name),
+            "alike": names[faculty_id].similar_names(name),
             **extra_fields.get(key, {}),
         }
-        for key, name in sorted(history.programs.items())
-    }
+    return rows
 
 
 def _extra_fields_by_program(

@@ -99,7 +99,11 @@ def today(
             _print_heading(overview, output, translate)
             term_field = {"term": overview.term} if overviews[1:] or request_rows else {}
             rows += [{**row, **term_field} for row in _pending_decision_rows(history, overview, faculty_id, translate)]
-        further_columns = REQUEST_COLUMNS if request_rows else ("term",) if overviews[1:] else ()
+        further_columns: tuple[str, ...] = ()
+        if request_rows:
+            further_columns = REQUEST_COLUMNS
+        elif len(overviews) > 1:
+            further_columns = ("term",)
         rows = [{**dict.fromkeys((*COLUMNS, *further_columns)), **row} for row in (*rows, *request_rows)]
         print_rows(rows, (*COLUMNS, *further_columns), output)
     else:
@@ -235,9 +239,8 @@ def _free_room_rows(day: DayAvailability) -> Iterator[Mapping[str, Any]]:
 
 
 def _print_grid(day: DayAvailability, translate: Translations) -> None:
-    rows = [
-        {"building": building or translate("today.all_rooms"), "rooms": len(rooms)}
-        | {str(hour): len(free_count[hour]) for hour in day.hours}
-        for building, rooms, free_count in (day.total, *day.buildings)
-    ]
+    rows = []
+    for building, rooms, free_rooms in (day.total, *day.buildings):
+        free_counts = {str(hour): len(free_rooms[hour]) for hour in day.hours}
+        rows.append({"building": building or translate("today.all_rooms"), "rooms": len(rooms), **free_counts})
     print_table(rows, list(rows[0]), f"Free rooms by the hour on {date_in_words(day.day, translate, weekday=True)}")

@@ -119,7 +119,8 @@ async def _answer_request(call: Call, booking: Booking, body: HoldAnswer) -> Req
     if answer.outcome == APPROVED_NOT_MOVED or not isinstance(response, Res):  # the last reply is that of the move
         response = Res(booking.transaction_id, ACCEPTED)
     result = await build_request_result(call, booking.faculty_id, response)
-    result.owner, result.receipt = booking.owner, to_api_receipt(answer.reply.receipt)
+    result.owner = booking.owner
+    result.receipt = to_api_receipt(answer.reply.receipt)
     if result.status == ACCEPTED:
         result.rooms = list(booking.term.catalog.names(tuple(chain(*booking.at(call.api.history.seq).rooms))))
     if answer.outcome == APPROVED_NOT_MOVED and isinstance(answer.reply, Res):
