@@ -64,4 +64,5 @@ def log_key_revocations(
             err=True,
         )
         return LoggedRevocation(tokens)
-    return LoggedRevocation(tokens, owner.kind in REVOCABLE_KINDS and log.directory.format_level >= SETTINGS_LEVEL)
+    is_log_enforced = log.directory.format_level >= SETTINGS_LEVEL
+    return LoggedRevocation(tokens, owner.kind in REVOCABLE_KINDS and is_log_enforced)

@@ -19,7 +19,6 @@ from ops.services.days import DayRange
 from ops.services.errors import InvalidInput, NotFound, require_name
 from ops.services.outside_accounts import outside_account_notes
 from ops.services.plans import Actor, CommandPlan, Note, ReadHistory
-from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.requirements import EVENTS_PROGRAM, Requirements
@@ -76,7 +75,7 @@ def plan_booking(
     """Plan a booking. Only dates and events need the history. Raises InvalidInput or Forbidden."""
     role = actor.require_role(principals.program(booking.faculty))
     request, notes = build_request(read_history, config, booking)
-    if booking.is_event and read_history().directory.format_level >= TABLES_LEVEL:
+    if booking.is_event and read_history().directory.allows_events_program:
         request = request._replace(program=EVENTS_PROGRAM)
     return CommandPlan(request, role, notes)
 

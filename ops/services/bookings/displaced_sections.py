@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 
 from ops.services.bookings.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
-from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.headcount import seats_in, unseated_people
 from projections.rooms.domain.periods import NEVER, Times, union
@@ -78,7 +77,7 @@ class _Reopening:
         seqs = [seq for seq in reversed(booking.revision_seqs) if seq in self._lifted_closures_by_seq]
         if not seqs or booking.ended_seq:
             return
-        counts_seats = booking.headcount and self._history.directory.format_level >= SIXTH_LEVEL
+        counts_seats = booking.headcount and self._history.directory.allows_spreading
         build_moves = self._build_moves_of_exam if counts_seats else self._build_moves_to_former_rooms
         for room, destination, times, _ in build_moves(booking, seqs):
             old_room = "" if room is None else self._room_ids[room]

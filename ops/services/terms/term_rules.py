@@ -11,7 +11,6 @@ from uuid import uuid4
 from nodes.rooms.wire.messages import RulesRequest
 from ops.services.errors import InvalidInput
 from ops.services.plans import Actor, CommandPlan
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, format_time_of_day, weekdays_by_time
 from projections.rooms.domain.term_rules import EVERYONE, FACULTIES, OPERATORS, TermRules, matches_any_name
@@ -67,7 +66,7 @@ def plan_draft(
     or bookings by now, or if the log cannot store rules yet.
     """
     has_bookings = next(iter(history.bookings(term)), None) is not None
-    if history.rules(term) or has_bookings or history.directory.format_level < MOMENTS_LEVEL:
+    if history.rules(term) or has_bookings or not history.directory.allows_rules:
         return None
     rules = history.rules(source) or _FIRST_RULES
     unmatched_names = rules.unmatched_names(catalog)

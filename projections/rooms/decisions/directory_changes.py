@@ -22,7 +22,6 @@ from projections.rooms.directory.commands import (
     ChangeDirectory,
 )
 from projections.rooms.directory.format_levels import (
-    MOMENTS_LEVEL,
     NEWEST_LEVEL,
     POSITIONS_LEVEL,
     SETTINGS_LEVEL,
@@ -71,7 +70,8 @@ def decide_directory_change(state: WriteModel, quotas: Quotas, command: ChangeDi
     success = Result(transaction_id, commands.ACCEPTED)
     if isinstance(record, events.ImportStarted) and _stops_superseded_import(state.directory, command):
         # Without faculties it stops no import. As an event of the undo, it still reopens the dismissed denials.
-        record = record._replace(faculty_ids=()) if state.directory.format_level >= SIXTH_LEVEL else None
+        may_omit_faculties = state.directory.format_level >= SIXTH_LEVEL
+        record = record._replace(faculty_ids=()) if may_omit_faculties else None
     if record is None:
         return ReadResult(success, state.directory.seq)
     changes = [event_of(each, command.actor, request_id_of(transaction_id)) for each in (*revocations, record)]
@@ -187,9 +187,10 @@ def _bind_subject(directory: Directory, change: events.SubjectBound) -> events.S
 
 
 def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
-    if REQUESTER_ROLE in grant.principals and directory.format_level < MOMENTS_LEVEL:
+    if REQUESTER_ROLE in grant.principals and not directory.allows_rules:
         raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
-    if VISITOR_ROLE in grant.principals and directory.format_level < SETTINGS_LEVEL:
+    allows_visitors = directory.format_level >= SETTINGS_LEVEL
+    if VISITOR_ROLE in grant.principals and not allows_visitors:
         raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     if grant.id in directory.revoked:
         raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} was revoked; create a new one")
@@ -219,7 +220,8 @@ def _replace_personal_feed(directory: Directory, command: ChangeDirectory) -> li
     """If a command creates a personal feed, check it, and return the revocation of the person's previous feed."""
     if not isinstance(command.change, events.GrantCreated) or not command.change.grant.is_personal_feed:
         return []
-    if directory.format_level < POSITIONS_LEVEL:
+    allows_personal_feeds = directory.format_level >= POSITIONS_LEVEL
+    if not allows_personal_feeds:
         raise _InvalidChange(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
     feed = command.change.grant
     sender = command.attribution or Attribution()

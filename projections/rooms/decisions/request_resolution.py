@@ -10,7 +10,6 @@ from typing import Final
 
 from projections.rooms.commands import INVALID, SIMILAR_NAME, Reserve, Result
 from projections.rooms.decisions.field_validation import truncate_reason
-from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.domain.requirements import EVENTS_PROGRAM
 from projections.rooms.domain.term_rules import REQUESTS_PROGRAM
 from projections.rooms.events import Reserved
@@ -30,7 +29,7 @@ def resolve_term_and_program(
         term = state.directory.current_term if first is None else state.term_by_number(first.term).name
         if term is not None and term != command.term:
             command = command._replace(term=term)
-    if command.program == EVENTS_PROGRAM and command.fit and state.directory.format_level >= TABLES_LEVEL:
+    if command.program == EVENTS_PROGRAM and command.fit and state.directory.allows_events_program:
         command = command._replace(fit=command.fit._replace(name=command.fit.title))
     program_id = _resolve_program(state, command, first)
     # The first request of a faculty that an operator added registers it under the directory's name.

@@ -21,7 +21,6 @@ from projections.rooms.decisions.field_validation import (
 )
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL, SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.headcount import times_without_enough_seats, uses_headcount, with_headcount
@@ -291,7 +290,7 @@ class RequestedChanges:
             placements,
             scope=self._scope_for(requirements).times,
             calendar=term.calendar,
-            may_add_rooms=self._state.directory.format_level >= SIXTH_LEVEL,
+            may_add_rooms=self._state.directory.allows_spreading,
         )
         return self.sections[key]
 
@@ -316,9 +315,9 @@ class RequestedChanges:
         if section.is_spread:
             requirements = self._with_new_headcount(section, requirements, amendment)
         names_instructors = amendment.accounts is not None or amendment.assignments is not None
-        if names_instructors and self._state.directory.format_level < SETTINGS_LEVEL:
+        if names_instructors and not self._state.directory.allows_assignments:
             requirements = self._with_undivided_instructors(requirements, amendment)
-        if requirements.accounts and self._state.directory.format_level < POSITIONS_LEVEL:
+        if requirements.accounts and not self._state.directory.allows_accounts:
             raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
         if not self._state.directory.is_active:  # older releases must be able to read the event
             if (requirements.name, requirements.needs) != (section.fit.name, section.fit.needs):

@@ -41,7 +41,6 @@ from projections.rooms.decisions.results import invalid_result as invalid_result
 from projections.rooms.decisions.results import timeout_result as timeout_result
 from projections.rooms.decisions.retries import answer_retry_of_finished, answer_retry_of_hold, without_past_rooms
 from projections.rooms.directory.events import ProgramAliased
-from projections.rooms.directory.format_levels import MOMENTS_LEVEL, POSITIONS_LEVEL, SETTINGS_LEVEL, SIXTH_LEVEL
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.headcount import seats_in
 from projections.rooms.domain.limits import ID_MAX, Quotas
@@ -173,7 +172,7 @@ def _decide_new_request(
 ) -> Decision:
     """Decide a request whose transaction id is new. `term` is None if the request would open it."""
     if command.over_capacity:
-        if state.directory.format_level < MOMENTS_LEVEL:
+        if not state.directory.allows_over_capacity:
             return ReadResult(not_activated_result(command.transaction_id))
         if command.planned is None or not command.planned_only:
             reason = "over capacity (sobrecupo) needs exactly one room; send prevista and solo_prevista"
@@ -185,11 +184,11 @@ def _decide_new_request(
         return ReadResult(invalid_result(command.transaction_id, commands.BAD_FIELD, reason))
     sender_day = ""
     if command.fit is not None:
-        if command.fit.accounts and state.directory.format_level < POSITIONS_LEVEL:
+        if command.fit.accounts and not state.directory.allows_accounts:
             return ReadResult(not_activated_result(command.transaction_id))
-        if command.fit.assignments and state.directory.format_level < SETTINGS_LEVEL:
+        if command.fit.assignments and not state.directory.allows_assignments:
             return ReadResult(not_activated_result(command.transaction_id))
-        if not (command.classrooms or command.labs) and state.directory.format_level < SIXTH_LEVEL:
+        if not (command.classrooms or command.labs) and not state.directory.allows_spreading:
             return ReadResult(not_activated_result(command.transaction_id))
         sender_day = command.fit.since
         try:

@@ -136,8 +136,9 @@ def _check_room_request(
         )
     rules, catalog, requirements = term.rules, term.catalog, command.fit or ANY
     room = next((room for room in catalog.current_rooms if room.id == command.planned), None)
-    has_level_3 = state.directory.format_level >= POSITIONS_LEVEL
-    if violation := find_rule_violation(rules, REQUESTER_ROLE, requirements, term.calendar, now, room, has_level_3):
+    breaks_need_approval = state.directory.format_level >= POSITIONS_LEVEL
+    violation = find_rule_violation(rules, REQUESTER_ROLE, requirements, term.calendar, now, room, breaks_need_approval)
+    if violation:
         raise _InvalidRequest(violation_result(command.transaction_id, violation))
     if command.planned is None or command.classrooms + command.labs != 1:
         raise refusal(commands.BAD_FIELD, "a request needs exactly one room; name it (prevista)")
@@ -158,9 +159,11 @@ def _check_room_request(
     minutes_left = minutes_until(meetings[0], now)
     if settings.local_time is not None:
         # The audit allows an additional hour for clocks that go back, but only from level 3.
-        minutes_left -= max(clock_change_minutes(settings.local_time, now_us, minutes_left), -60 if has_level_3 else 0)
+        allows_repeated_hour = state.directory.format_level >= POSITIONS_LEVEL
+        clock_change = clock_change_minutes(settings.local_time, now_us, minutes_left)
+        minutes_left -= max(clock_change, -60 if allows_repeated_hour else 0)
     hold_minutes = min(rules.answer_days * 24 * 60, max(minutes_left, 1))
-    is_in_break = has_level_3 and find_break(requirements, term.calendar) is not None
+    is_in_break = breaks_need_approval and find_break(requirements, term.calendar) is not None
     return hold_minutes * _MINUTE_MS, rules.needs_approval(room, len(meetings), is_in_break)
 
 

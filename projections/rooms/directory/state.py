@@ -8,7 +8,15 @@ from typing import Any, Final
 from es.codec import Plain
 from projections.rooms.directory import events
 from projections.rooms.directory.erasure import PSEUDONYM_SUFFIX
-from projections.rooms.directory.format_levels import DIRECTORY_LEVEL, POSITIONS_LEVEL, require_known_level
+from projections.rooms.directory.format_levels import (
+    DIRECTORY_LEVEL,
+    MOMENTS_LEVEL,
+    POSITIONS_LEVEL,
+    SETTINGS_LEVEL,
+    SIXTH_LEVEL,
+    TABLES_LEVEL,
+    require_known_level,
+)
 from projections.rooms.directory.grants import FEED, LINK, Grant
 from projections.rooms.directory.import_answers import with_saved_answers
 from projections.rooms.directory.people import Person, ends_with_removal
@@ -62,8 +70,38 @@ class Directory:
         return self.format_level >= DIRECTORY_LEVEL
 
     @property
+    def allows_rules(self) -> bool:
+        """Whether terms may have rules, and people may request rooms under them."""
+        return self.format_level >= MOMENTS_LEVEL
+
+    @property
+    def allows_over_capacity(self) -> bool:
+        """Whether a request may keep a room that is too small."""
+        return self.format_level >= MOMENTS_LEVEL
+
+    @property
     def allows_people(self) -> bool:
         return self.format_level >= POSITIONS_LEVEL
+
+    @property
+    def allows_accounts(self) -> bool:
+        """Whether a booking may name its instructors' accounts."""
+        return self.format_level >= POSITIONS_LEVEL
+
+    @property
+    def allows_assignments(self) -> bool:
+        """Whether single meetings may have instructors of their own."""
+        return self.format_level >= SETTINGS_LEVEL
+
+    @property
+    def allows_events_program(self) -> bool:
+        """Whether a faculty's events share one program."""
+        return self.format_level >= TABLES_LEVEL
+
+    @property
+    def allows_spreading(self) -> bool:
+        """Whether a booking with a headcount may take as many rooms as seat it."""
+        return self.format_level >= SIXTH_LEVEL
 
     def time_zone_at(self, seq: int) -> str | None:
         """Return the zone in which event `seq` was decided, or None if the log does not record it."""

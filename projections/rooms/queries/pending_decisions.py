@@ -9,7 +9,6 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
-from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.instructors import taught_meetings
@@ -247,7 +246,7 @@ def _build_crowded_exam(booking: Booking, unseated: dict[int, Times], availabili
     times = unseated[max(unseated)]
     fit = booking.requirements
     kept = rooms = [placement.room for placement in booking.placements if placement.times.overlaps(times)]
-    if booking.history.directory.format_level >= SIXTH_LEVEL:
+    if booking.history.directory.allows_spreading:
         free_mask = (availability.free_during(times) | catalog.mask(kept)) & catalog.rooms_open_to(booking.faculty_id)
         counts = booking.parameters.classrooms, booking.parameters.labs
         rooms = rooms_for_headcount(catalog, free_mask, fit, booking.headcount, kept, counts)

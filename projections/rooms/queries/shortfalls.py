@@ -8,7 +8,6 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.headcount import with_headcount
 from projections.rooms.domain.meeting_times import Hours, without_weeks
@@ -247,9 +246,7 @@ class _Remedies:
         is_event = (
             is_single_date(booking.requirements) or len(booking.dated_times(Times.of(booking.hours)).occurrences()) == 1
         )
-        may_spread = self._history.directory.format_level >= SIXTH_LEVEL and not (
-            self._parameters.labs or booking.owner
-        )
+        may_spread = self._history.directory.allows_spreading and not (self._parameters.labs or booking.owner)
         if is_event and may_spread and (rooms := choose_by_fit(self._catalog, self._free_room_mask, 0, 0, False, fit)):
             yield Remedy(RemedyKind.SEVERAL_ROOMS, self._room_names(rooms))
 

@@ -7,7 +7,6 @@ from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, PlacementChange, RoomPeriod
-from projections.rooms.directory.format_levels import SETTINGS_LEVEL
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.domain.attribution import LINK, OIDC, PROXY, Attribution
 from projections.rooms.domain.catalog import Catalog
@@ -175,7 +174,7 @@ def with_ended_meetings(booking: Booking, former: BookingState, period: Times) -
     """Return a former state with the booking's meetings that ended in `period`. Raises InvalidDates."""
     current = booking.to_state()
     target = keep_ended_meetings(former, current, period)
-    if booking.history.directory.format_level < SETTINGS_LEVEL:
+    if not booking.history.directory.allows_assignments:
         return target
     return keep_past_instructors(target, current, period)
 

@@ -165,7 +165,7 @@ class OidcSessions:
         return key
 
     def check_format_level(self) -> None:
-        if self._grants.log.directory.format_level < POSITIONS_LEVEL:
+        if not self._grants.log.directory.allows_people:
             remedy = "start the cluster or, after an upgrade, run `aulario upgrade finish`"
             raise SignInUnavailable(f"the log is not at format level {POSITIONS_LEVEL} yet; {remedy}")
 
