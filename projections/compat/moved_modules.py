@@ -40,7 +40,7 @@ MOVED: Final = {
     "projections.rooms.planning.crowded_classes": "projections.rooms.planning.solver.crowded_classes",
     "projections.rooms.planning.dry_run": "projections.rooms.planning.trial.dry_run",
     "projections.rooms.planning.ejection_chains": "projections.rooms.planning.solver.ejection_chains",
-    "projections.rooms.planning.held_rooms": "projections.rooms.planning.trial.held_rooms",
+    "projections.rooms.planning.held_rooms": "projections.rooms.planning.trial.row_clashes",
     "projections.rooms.planning.inherited_values": "projections.rooms.planning.matching.inherited_values",
     "projections.rooms.planning.kept_rooms": "projections.rooms.planning.trial.kept_rooms",
     "projections.rooms.planning.list_comparison": "projections.rooms.planning.matching.list_comparison",

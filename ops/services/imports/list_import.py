@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import itertools
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import ClassVar, Final
+from typing import ClassVar, Final, NamedTuple
 
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
@@ -14,7 +15,6 @@ from nodes.rooms.client.sender import Sender
 from ops.lists.requests import RequestImport
 from ops.services.bookings.new_requests import default_start_date
 from ops.services.imports.bulk_submit import BulkSubmission
-from ops.services.imports.import_limits import ExceededLimit, find_exceeded_limit
 from ops.services.imports.import_preview import (
     PlanningProgress,
     preview_import,
@@ -32,10 +32,12 @@ from ops.services.imports.preview_mismatches import (
 from ops.services.imports.term_for_import import read_import_history, sections_corrected_since_preview
 from ops.services.plans import Actor
 from ops.text.formatting import format_count
-from projections.rooms.commands import RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
+from projections.rooms.commands import LIMIT_REACHED, RULE_VIOLATION, TERM_CLOSED, UNKNOWN_TERM, Result
+from projections.rooms.decisions.quotas import program_quota_refusal
+from projections.rooms.domain.limits import Quotas
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.import_options import ListContext
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
+from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
 
 _TERM_REFUSALS: Final = (UNKNOWN_TERM, TERM_CLOSED, RULE_VIOLATION)
 
@@ -44,6 +46,17 @@ REPLANS_MAX: Final = 5
 
 MISMATCHES_PER_QUERY: Final = 100
 """One booking during an import can change the room of every later row. Pages are served between these groups."""
+
+
+class ExceededLimit(NamedTuple):
+    """The number of requests that a quota would refuse, the line of the first one, and the reason for its refusal."""
+
+    requests: int
+    line: int
+    reason: str
+
+    def __str__(self) -> str:
+        return f"{self.requests} of the requests would exceed a limit, the first on line {self.line}: {self.reason}"
 
 
 @dataclass
@@ -258,3 +271,31 @@ def _overlaps_other_import(history: RequestHistory, submission: BulkSubmission, 
         if attribution is not None and (attribution.import_id or attribution.undone_import_id):
             return True
     return False
+
+
+def find_exceeded_limit(
+    requests: Sequence[ImportedRequest], preview_rows: Sequence[PreviewRow] | None
+) -> ExceededLimit | None:
+    """Return the limit that an import would exceed, or None.
+
+    Without a dry run (`preview_rows`), the cluster's usage is unknown, and only the file's own programs are counted.
+    """
+    if preview_rows is None:
+        reason = program_quota_refusal(Quotas()).reason
+        refusals = [(request.line, reason) for request in _find_exceeded_faculty_limit(requests)]
+    else:
+        refusals = [
+            (row.wish.line, row.result.reason or "") for row in preview_rows if row.result.code == LIMIT_REACHED
+        ]
+    return ExceededLimit(len(refusals), *min(refusals)) if refusals else None
+
+
+def _find_exceeded_faculty_limit(requests: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
+    counts = Counter[int]()
+    allowed_programs = set[tuple[int, str]]()
+    limit = Quotas().programs_per_faculty_max
+    for faculty_id, program in dict.fromkeys((request.faculty_id, request.program) for request in requests):
+        counts[faculty_id] += 1
+        if counts[faculty_id] <= limit:
+            allowed_programs.add((faculty_id, program))
+    return [request for request in requests if (request.faculty_id, request.program) not in allowed_programs]

@@ -15,9 +15,8 @@ from ops.lists.list_options import ListOptions
 from ops.lists.request_rows import SECTIONS
 from ops.lists.requests import RequestImport, TermDetails, read_list
 from ops.lists.tables.table_detection import select_tables
-from ops.services.imports.export_matching import read_export_rows
 from ops.services.imports.log_access import ImportLog
-from ops.services.imports.own_export import OwnExport, find_own_export
+from ops.services.imports.own_export import OwnExport, find_own_export, read_export_rows
 from ops.services.imports.term_for_import import term_details
 from projections.rooms.directory.events import ImportAnswersSaved
 from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL

@@ -31,10 +31,9 @@ from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.planning.trial.booking_changes import BookingChanges
 from projections.rooms.planning.trial.dry_run import DryRun
-from projections.rooms.planning.trial.held_rooms import add_held_rooms
 from projections.rooms.planning.trial.kept_rooms import is_suitable
 from projections.rooms.planning.trial.preview_rows import RowPreparer
-from projections.rooms.planning.trial.row_clashes import add_clashes
+from projections.rooms.planning.trial.row_clashes import add_clashes, add_held_rooms
 from projections.rooms.state.outcomes import CONFIRMED
 from projections.rooms.state.term import Term, TransactionKey
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ops.lab.scratch_directory import find_free_base_port
-from ops.services.imports.import_limits import find_exceeded_limit
+from ops.services.imports.list_import import find_exceeded_limit
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.machine import RoomsMachine
