@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import date
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import ACCEPTED, Amendment, Change, CorrectPlacements, Result
 from projections.rooms.decisions.blocking_requests import HeldRoom
@@ -127,11 +127,20 @@ class PreviewRow(NamedTuple):
         return [allocation for allocation in former if allocation.transaction_id != self.wish.transaction_id]
 
     @property
+    def has_change_to_apply(self) -> bool:
+        """Whether it differs from its bookings, and a conflict does not hold back the whole change."""
+        return bool(self.former) and (self.is_amended or not self.conflict)
+
+    @property
     def has_room(self) -> bool:
         """Whether the request has a room once the import is sent."""
         if self.is_refused:
             return any(allocation.rooms for allocation in self.former)
         return self.result.status == ACCEPTED and self.result.now != () and not self.is_released
+
+
+RowsByIndex: TypeAlias = Mapping[int, PreviewRow]
+"""What a step of the trial takes and returns: rows by their position in the list."""
 
 
 class PreviewMove(NamedTuple):
@@ -258,7 +267,7 @@ class ListPreview(NamedTuple):
     def changed_rows(self) -> Sequence[PreviewRow]:
         """The changed rows that are to change their sections' allocations."""
         rows = self.rows if self.options.changes_bookings else ()
-        return [row for row in rows if row.former and (row.is_amended or not row.conflict)]
+        return [row for row in rows if row.has_change_to_apply]
 
     @property
     def changed_faculties(self) -> set[int]:

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date
 from itertools import product
+from typing import NamedTuple
 
 from projections.rooms.commands import (
     DENIED,
@@ -23,9 +24,10 @@ from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.effects import BookingState, effect_between
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.matching.list_comparison import Conflict, ListComparison
 from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS, TIMES, FieldChange
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep
+from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.term_bookings import SupersededAllocation
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.trial.carried_exceptions import exact_correction
@@ -39,24 +41,41 @@ from projections.rooms.planning.trial.kept_rooms import (
 from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial
 
 
+class AppliedChanges(NamedTuple):
+    """The rows after their bookings were changed, and the steps that did it.
+
+    `awaited_rooms` has the named rooms that were taken, by booking, except those that are reported as conflicts.
+    """
+
+    rows: RowsByIndex
+    steps: Sequence[CorrectPlacements | ReplacementStep]
+    awaited_rooms: dict[tuple[int, str], str]
+
+
 class BookingChanges:
-    """Add the steps for changed rows to a preview, and update its `rows` in place."""
+    """Find the steps that bring the bookings of changed rows up to date.
+
+    One change may free the room that another needs, so a refused change stays pending and is tried again in the next
+    round. Its row is marked as refused only after the last round.
+    """
 
     def __init__(
-        self, dry_run: DryRun, term: str, preview: ListPreview, rows: list[PreviewRow], comparison: ListComparison
+        self, dry_run: DryRun, term: str, options: ImportOptions, rows: RowsByIndex, comparison: ListComparison
     ) -> None:
         self._dry_run = dry_run
         self._term = dry_run.term(term)
-        self._preview = preview
-        self._rows = rows
+        self._options = options
+        self._first_day = date_scope(self._term.calendar, options.since).first
+        self._rows = dict(rows)
         self._comparisons = [*comparison.rows, *comparison.remainders]
         self._handovers = comparison.handovers
         self._meeting_edits = comparison.meeting_edits
-        self._trial = ReplacementTrial(dry_run, term, rows, preview.first_day, comparison.handovers)
+        self._trial = ReplacementTrial(dry_run, term, self._first_day, comparison.handovers)
         self._steps: list[CorrectPlacements | ReplacementStep] = []
         self._before = {
             each.transaction_id: dry_run.booking(each.faculty_id, each.transaction_id)
-            for row in preview.changed_rows
+            for row in rows.values()
+            if options.changes_bookings and row.has_change_to_apply
             for each in row.former
         }
         # What remains to be done, by the index of its row:
@@ -79,7 +98,7 @@ class BookingChanges:
             self._before[rows[index].wish.transaction_id] = dry_run.booking(*rows[index].wish.key)
             self._await_named_room(index)
 
-    def apply(self, follows_steps: bool) -> ListPreview:
+    def apply(self, follows_steps: bool) -> AppliedChanges:
         """Amend, replace and move bookings until no further change finds a room. See `ListContext.follows_steps`."""
         can_reverse = self._dry_run.state.directory.format_level >= MOMENTS_LEVEL
         while self._amendments or self._exchanges or self._moves or self._grown:
@@ -94,7 +113,7 @@ class BookingChanges:
                 break
             self._seat_grown_classes()
             if len(self._steps) == step_count:
-                may_release_first = can_reverse and self._preview.options.releases_missing
+                may_release_first = can_reverse and self._options.releases_missing
                 if not (may_release_first and self._replace(moves_at_once=True, may_release_first=True)):
                     break
         for index in self._displaced:
@@ -108,17 +127,14 @@ class BookingChanges:
             if self._rows[index].is_amended:
                 self._steps.append(NO_CORRECTION._replace(dismisses=(key,)))
         self._add_effects()
-        return _with_steps(self._preview, self._steps)
-
-    def awaited_rooms(self) -> dict[tuple[int, str], str]:
-        """Return the named rooms that `apply` found taken, by booking, except those that it reported as conflicts."""
-        return {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
+        awaited_rooms = {move.request.key: move.room for move in self._moves.values() if not move.amendment.origin}
+        return AppliedChanges(self._rows, self._steps, awaited_rooms)
 
     def _by_sender(self, indexes: Iterable[int]) -> Iterable[list[int]]:
         """Group the rows that one correction may change."""
         groups = defaultdict[int | None, list[int]](list)
         for index in indexes:
-            groups[self._rows[index].wish.faculty_id if self._preview.options.by_faculty else None].append(index)
+            groups[self._rows[index].wish.faculty_id if self._options.by_faculty else None].append(index)
         return groups.values()
 
     def _amend(self) -> None:
@@ -160,8 +176,10 @@ class BookingChanges:
         for exchange in exchanges:
             # A part that replaces only denied requests has no room to lose. It is planned with the new rows.
             indexes = [index for index in exchange.indexes if rows[index].replaced_allocations]
+            parts = {index: rows[index] for index in indexes}
             # An interruption after the release would lose the edits by hand.
-            step = self._trial.run(indexes, may_release_first=may_release_first and not exchange.is_edited)
+            step, tried_parts = self._trial.run(parts, may_release_first=may_release_first and not exchange.is_edited)
+            rows.update(tried_parts)
             if step is None:
                 self._exchanges.append(exchange)
                 continue
@@ -275,10 +293,10 @@ class BookingChanges:
 
     def _add_effects(self) -> None:
         """Set what happens to each changed row's meetings, except those that only pass between its section's parts."""
-        rows, first_day = self._rows, self._preview.first_day
+        rows, first_day = self._rows, self._first_day
         indexes = [
             index
-            for index, row in enumerate(rows)
+            for index, row in rows.items()
             if row.former and not row.is_refused and (row.is_amended or row.replaced_allocations)
         ]
         after = {index: self._dry_run.booking(*rows[index].wish.key) for index in indexes} if self._steps else {}
@@ -307,11 +325,12 @@ class BookingChanges:
             rows[index] = row._replace(effects=tuple(effects))
 
 
-def _with_steps(preview: ListPreview, steps: Sequence[CorrectPlacements | ReplacementStep]) -> ListPreview:
-    """Return the preview with these steps, also sorted by kind for senders that do not follow `steps`."""
+def with_steps(preview: ListPreview, changes: AppliedChanges) -> ListPreview:
+    """Return the preview with the steps, also sorted by kind for senders that do not follow `steps`."""
+    steps = changes.steps
     amendments, room_changes = [], []
     replacements: list[tuple[int, Sequence[SupersededAllocation]]] = []
-    indexes = {row.wish.key: index for index, row in enumerate(preview.rows if steps else ())}
+    indexes = {row.wish.key: index for index, row in changes.rows.items()} if steps else {}
     for step in steps:
         if isinstance(step, ReplacementStep):
             *others, last = (indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from datetime import date
 from typing import Final
@@ -21,7 +21,7 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.list_comparison import ListComparison, RowComparison
 from projections.rooms.planning.matching.meeting_edits import booked_meetings, listed_meetings
 from projections.rooms.planning.matching.row_changes import FACULTY, FieldChange
-from projections.rooms.planning.preview_results import PreviewRow, UnlistedMember, UnpairedBooking
+from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, UnlistedMember, UnpairedBooking
 from projections.rooms.planning.row_dates import limit_row_from_today
 from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
 from projections.rooms.planning.trial.dry_run import DryRun
@@ -97,9 +97,7 @@ class RowPreparer:
             not booking.is_active,
         )
 
-    def describe_missing_members(
-        self, comparison: ListComparison, rows: Sequence[PreviewRow]
-    ) -> Iterator[UnlistedMember]:
+    def describe_missing_members(self, comparison: ListComparison, rows: RowsByIndex) -> Iterator[UnlistedMember]:
         """Call this once the replacements have been tried."""
         replaced = set[int]()
         for row in (rows[index] for exchange in comparison.exchanges for index in exchange.indexes):

@@ -12,7 +12,7 @@ from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.matching.row_changes import SECTIONS
-from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep
+from projections.rooms.planning.preview_results import PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.trial.carried_exceptions import corrections_for_exceptions
 from projections.rooms.planning.trial.dry_run import DryRun
 
@@ -22,21 +22,19 @@ OTHER_PART_REFUSED: Final = "another part of the same change gets no room"
 class ReplacementTrial:
     """Try replacements on a dry run. A failed one is reversed, because a copy of the state would take too long.
 
-    The methods update `rows` in place. `refusals` has the latest refusal of each row, by index. `handovers` are as
-    in `MovedMeetingMatcher`.
+    `refusals` has the latest refusal of each row, by index. `handovers` are as in `MovedMeetingMatcher`.
     """
 
     def __init__(
         self,
         dry_run: DryRun,
         term: str,
-        rows: list[PreviewRow],
         first_day: date | None,
         handovers: Mapping[int, Mapping[Occurrence, int]],
     ) -> None:
         self._dry_run = dry_run
         self._term = term
-        self._rows = rows
+        self._rows: dict[int, PreviewRow] = {}  # those of the current attempt
         self._first_day = first_day
         self._handed_over = defaultdict[int, set[Occurrence]](set)
         for holders in handovers.values():
@@ -44,8 +42,16 @@ class ReplacementTrial:
                 self._handed_over[index].add(meeting)
         self.refusals: dict[int, Result] = {}
 
-    def run(self, indexes: Sequence[int], *, may_release_first: bool) -> ReplacementStep | None:
-        """Replace the bookings of these rows and return the step, or else change nothing."""
+    def run(self, rows: RowsByIndex, *, may_release_first: bool) -> tuple[ReplacementStep | None, RowsByIndex]:
+        """Replace the bookings of these rows. Return the step, or None if the bookings stay, and the updated rows.
+
+        Even a failed attempt updates the rows, because it uses up transaction ids.
+        """
+        self._rows = dict(rows)
+        step = self._replace_bookings(list(rows), may_release_first)
+        return step, self._rows
+
+    def _replace_bookings(self, indexes: Sequence[int], may_release_first: bool) -> ReplacementStep | None:
         dry_run, rows = self._dry_run, self._rows
         former = list({allocation: None for index in indexes for allocation in rows[index].replaced_allocations})
         new_indexes = [index for index in indexes if rows[index].original is None]

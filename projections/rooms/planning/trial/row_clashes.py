@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Sequence
 
 from projections.rooms.commands import DENIED
 from projections.rooms.decisions.blocking_requests import HeldRoom, PendingRequests, suitable_rooms
@@ -16,23 +17,29 @@ from projections.rooms.domain.requirements import display_name
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.planning.matching.list_comparison import Conflict
-from projections.rooms.planning.preview_results import ListPreview, PreviewRow
+from projections.rooms.planning.preview_results import PreviewRow, RowsByIndex, UnpairedBooking
 from projections.rooms.planning.term_bookings import ImportHistory, Outcomes
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 
 
-def add_clashes(
-    dry_run: DryRun, term: Term, preview: ListPreview, rows: list[PreviewRow], before: Outcomes, history: ImportHistory
-) -> None:
-    """Set `clashes` in the rows, once the dry run has decided them all. `before` are the term's earlier outcomes."""
-    state, sent = dry_run.state, {}
-    for index, row in enumerate(rows):
+def rows_with_clashes(
+    dry_run: DryRun,
+    term: Term,
+    rows: RowsByIndex,
+    withdrawn: Sequence[UnpairedBooking],
+    before: Outcomes,
+    history: ImportHistory,
+) -> RowsByIndex:
+    """Return the decided rows that get `clashes`. `before` are the term's outcomes from before the import."""
+    state = dry_run.state
+    sent = {}
+    for index, row in rows.items():
         if (row.former or not row.seq) and (outcome := dry_run.outcome(row.wish)):
             sent[row.wish.key] = index, outcome
     if not any(outcome.fit.instructors for _, outcome in sent.values()):
-        return
+        return {}
 
     def build(term: Term, key: TransactionKey, outcome: TransactionOutcome) -> TaughtClass:
         fit, program = outcome.fit, state.programs[key[0], outcome.program_id]
@@ -47,7 +54,8 @@ def add_clashes(
             if is_booked or outcome.seq in (history.open_denials or ()):
                 classes[outcome.seq] = build(each, key, outcome)
     denials = {classes[seq].name: classes[seq] for seq in history.open_denials or () if seq in classes}
-    changes, replaced = [], {(each.faculty_id, each.transaction_id) for each in preview.withdrawn_bookings}
+    changes = []
+    replaced = {(each.faculty_id, each.transaction_id) for each in withdrawn}
     for (faculty_id, transaction_id), (index, outcome) in sent.items():
         origin = Origin.from_stored(outcome.fit.origin)
         former = [classes[seq] for seq in (outcome.seq, *(origin.replaces if origin else ())) if seq in classes]
@@ -59,19 +67,23 @@ def add_clashes(
     for taught in (*(old for old in classes.values() if old.key not in replaced), *(new for new, _ in changes)):
         for account in taught.accounts:
             by_account[account].append(taught)
+    updated: dict[int, PreviewRow] = {}
     for clash in find_clashes(changes, by_account.__getitem__, dry_run.now.day):
         index, _ = sent[clash.key]
-        rows[index] = rows[index]._replace(clashes=(*rows[index].clashes, clash))
+        row = updated.get(index, rows[index])
+        updated[index] = row._replace(clashes=(*row.clashes, clash))
+    return updated
 
 
-def add_held_rooms(dry_run: DryRun, term: Term, rows: list[PreviewRow]) -> None:
-    """Set `held_room` in the rows, once the dry run has decided them all."""
+def rows_with_held_rooms(dry_run: DryRun, term: Term, rows: RowsByIndex) -> RowsByIndex:
+    """Return the decided rows that get a `held_room`."""
     requests = PendingRequests(dry_run.state, term)
     if not requests:
-        return
+        return {}
     free_rooms = FreeRooms(term)
     remaining_times = date_scope(term.calendar, dry_run.since).times
-    for index, row in enumerate(rows):
+    updated = {}
+    for index, row in rows.items():
         # Only the refusal of a change can tell the section's own meetings from other obstacles.
         held_room = HeldRoom.from_reason(row.result.reason)
         if held_room is None and (rooms := _missed_rooms(row, term)):
@@ -81,7 +93,8 @@ def add_held_rooms(dry_run: DryRun, term: Term, rows: list[PreviewRow]) -> None:
                 continue
             held_room = requests.find_held_room(rooms, free_rooms, Times.of(hours) & remaining_times, hours)
         if held_room is not None:
-            rows[index] = row._replace(held_room=held_room)
+            updated[index] = row._replace(held_room=held_room)
+    return updated
 
 
 def _missed_rooms(row: PreviewRow, term: Term) -> int:

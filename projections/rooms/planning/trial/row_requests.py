@@ -1,0 +1,215 @@
+"""Internal: dry-run the requests of an import, and choose their rooms and the order in which they are sent."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence, Set
+from functools import partial
+from typing import TypeAlias
+
+from projections.rooms.commands import Change
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import Requirements, shown_program
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.preview_results import (
+    ListPreview,
+    PreviewMove,
+    PreviewRow,
+    RowsByIndex,
+)
+from projections.rooms.planning.solver.planner import Plan, Section
+from projections.rooms.planning.trial.dry_run import DryRun
+from projections.rooms.planning.trial.kept_rooms import is_suitable
+from projections.rooms.planning.trial.room_details import count_crowded
+from projections.rooms.state.term import Term
+
+RoomPlanner: TypeAlias = Callable[..., Plan]
+"""`plan_rooms`, with the import's time limit and progress callback."""
+
+
+class RequestTrial:
+    """Decide each row's request, once the existing bookings have been changed.
+
+    Rows that keep their named rooms go first, because any other request could take those rooms. Then come the requests
+    that cannot be planned, the plan's moves and sections, and last the spread rows, which can use any rooms.
+
+    `awaited_rooms` is as in `AppliedChanges`, and `over_capacity` as in `plan_rooms`.
+    """
+
+    def __init__(
+        self,
+        dry_run: DryRun,
+        term: str,
+        rows: RowsByIndex,
+        planner: RoomPlanner,
+        awaited_rooms: dict[tuple[int, str], str],
+        over_capacity: Collection[tuple[int, str, str]],
+    ) -> None:
+        self._dry_run = dry_run
+        self._term = term  # only its name, because the first request may open the term
+        self._rows = dict(rows)
+        self._planner = planner
+        self._awaited_rooms = awaited_rooms
+        self._over_capacity = over_capacity
+
+    def run(self, preview: ListPreview) -> tuple[ListPreview, RowsByIndex]:
+        """Return the preview with its plan and its order of sending, and the rows with their results."""
+        rows, options = self._rows, preview.options
+        changed = {index for index, row in rows.items() if row.former and options.changes_bookings}
+        sent = {index for index, row in rows.items() if not row.is_refused}
+        new = {index for index in sent - changed if not rows[index].is_known}
+        kept = self._keep_named_rooms(sorted(new), options.over_capacity)
+        spread = [] if options.in_order else _spread_rows_in_order(rows, new.difference(kept))
+        sent = sent.difference(kept, spread)
+        new = new.difference(kept, spread)
+        sections = [] if options.in_order else self._plannable_rows(sorted(new), preview.calendar)
+
+        # With `move`, a plan can find larger rooms for crowded classes even if no section is new.
+        may_seat = options.move and not options.in_order
+        if sections or (may_seat and count_crowded(self._dry_run, self._dry_run.term(self._term))):
+            unplannable = sorted(new.difference(sections))
+            self._reserve_rows([*kept, *unplannable])
+            preview = preview._replace(first=[*kept, *unplannable], planned=sorted(sent - new), last=spread)
+            return self._decide_with_plan(preview, sections), rows
+        self._reserve_rows([*sorted(sent), *spread])
+        return preview._replace(first=[*kept, *sorted(sent)], last=spread), rows
+
+    def _keep_named_rooms(self, indexes: Iterable[int], over_capacity: Set[int]) -> list[int]:
+        """Give each new section the room that its row names if it fits and is free, and return those sections."""
+        rows = self._rows
+        kept_indexes = []
+        for index in indexes:
+            request = rows[index].wish
+            if not (request.keeps_room and is_plannable_section(request)):
+                continue
+            open_term = self._dry_run.term(self._term)
+            rows[index] = rows[index]._replace(small_room_seats=_seats_if_too_small(request, open_term))
+            is_over_capacity = index in over_capacity and rows[index].small_room_seats > 0
+            if is_over_capacity:
+                request = _without_enrollment(request)
+            if not is_suitable(request.room, request, open_term):
+                is_lab = is_suitable(request.room, request._replace(classrooms=0, labs=1), open_term)
+                rows[index] = rows[index]._replace(is_room_unsuitable=True, is_room_a_lab=is_lab)
+            elif is_suitable(request.room, request, open_term, must_be_free=True):
+                if is_over_capacity:  # the user chose this one room for everyone
+                    rows[index] = rows[index]._replace(wish=rows[index].wish._replace(is_spread=False))
+                rows[index] = rows[index]._replace(planned=request.room, is_over_capacity=is_over_capacity)
+                self._reserve_rows([index])
+                kept_indexes.append(index)
+        return sorted(kept_indexes, key=lambda index: rows[index].wish.faculty_id)
+
+    def _plannable_rows(self, indexes: Iterable[int], calendar: TermCalendar | None) -> list[int]:
+        plannable = []
+        for index in indexes:
+            request = self._rows[index].wish
+            if is_plannable_section(request) and _has_meetings(request.requirements, calendar):
+                plannable.append(index)
+        return plannable
+
+    def _decide_with_plan(self, preview: ListPreview, sections: Sequence[int]) -> ListPreview:
+        """Plan and decide the sections, along with the preview's `planned` and `last` rows."""
+        rows = self._rows
+        # A section of an interrupted import keeps its planned room while that room is free.
+        resumed_indexes = [index for index in sections if self._is_planned_room_free(rows[index])]
+        self._reserve_rows(resumed_indexes)
+        section_indexes = sorted(set(sections) - set(resumed_indexes))
+        preview = preview._replace(first=[*preview.first, *resumed_indexes], sections=section_indexes)
+        preview = self._plan(preview)
+        assert preview.plan is not None
+        for index, room in zip(section_indexes, preview.plan.rooms, strict=True):
+            rows[index] = rows[index]._replace(planned=room)
+        planned_indexes = [index for index in section_indexes if rows[index].planned]
+        # Planned rooms do not depend on the order, and one faculty's requests need not wait for each other.
+        planned_indexes.sort(key=lambda index: rows[index].wish.faculty_id)
+        preview = preview._replace(
+            planned=[*planned_indexes, *preview.planned],
+            last=[*(index for index in section_indexes if not rows[index].planned), *preview.last],
+        )
+        if preview.moves:  # repeat these requests, to show the rooms that they have after the moves
+            self._reserve_rows(preview.first)
+        self._reserve_rows((*preview.planned, *preview.last))
+        return preview
+
+    def _reserve_rows(self, indexes: Iterable[int]) -> None:
+        rows = self._rows
+        for index in indexes:
+            row = rows[index]
+            if not row.seq:
+                result = self._dry_run.reserve(row.request, row.planned, self._term, row.is_over_capacity)
+                rows[index] = row._replace(result=result)
+            elif row.wish.key in self._dry_run.moved:  # the row is not sent, but the plan has moved its booking
+                rows[index] = row._replace(result=self._dry_run.stored_result(row.request))
+
+    def _plan(self, preview: ListPreview) -> ListPreview:
+        """Add a plan for the preview's sections, and apply its moves. If they are refused, plan without moves."""
+        state = self._dry_run.state
+        open_term = self._dry_run.term(self._term)
+        requests = [self._rows[index].wish for index in preview.sections]
+        sections = [
+            Section(
+                request.faculty_id,
+                self._dry_run.program_id(request.faculty_id, request.program),
+                # Equal demands must compare equal.
+                request.requirements._replace(details=(), origin=(), accounts=(), assignments=()),
+                bool(request.labs),
+            )
+            for request in requests
+        ]
+        named = {index: request.room for index, request in enumerate(requests) if request.keeps_room}
+        kept = {(*row.wish.key, row.wish.room) for row in self._rows.values() if row.is_over_capacity}
+        planner = partial(
+            self._planner, named_rooms=named | self._awaited_rooms, over_capacity={*kept, *self._over_capacity}
+        )
+        is_moving = preview.options.move and not preview.is_term_over
+        plan = planner(state, open_term, sections, move=is_moving, since=self._dry_run.since)
+        moves = []
+        for move in plan.moves:
+            change = Change(move.faculty_id, move.transaction_id, move.room, move.to)
+            moves.append(
+                PreviewMove(change, shown_program(state.programs[move.faculty_id, move.program_id], move.fit), move.fit)
+            )
+        if moves:
+            changes = tuple(move.change for move in moves)
+            if (refusal := self._dry_run.correct(self._term, changes=changes)) is not None:
+                plan = planner(state, open_term, sections, move=False, since=self._dry_run.since)
+                moves = []
+                preview = preview._replace(moves_refused=refusal.reason)
+        may_move = not preview.is_term_over and any(allocation.hours for allocation in state.allocations(open_term))
+        return preview._replace(plan=plan, moves=moves, may_move=may_move)
+
+    def _is_planned_room_free(self, row: PreviewRow) -> bool:
+        if row.planned is None or row.wish.fit is None:
+            return False
+        return is_suitable(row.planned, row.wish, self._dry_run.term(self._term), must_be_free=True)
+
+
+def _spread_rows_in_order(rows: RowsByIndex, indexes: Iterable[int]) -> list[int]:
+    """Order the spread rows, which follow the plan because they can use any rooms that it leaves.
+
+    Rows with required features have the least choice. Then larger ones go first, so that no small exam wastes a hall.
+    """
+    fits = {index: rows[index].wish.requirements for index in indexes if rows[index].wish.is_spread}
+    return sorted(fits, key=lambda index: (-len(fits[index].needs), -fits[index].seats, index))
+
+
+def _seats_if_too_small(request: ImportedRequest, term: Term) -> int:
+    """Return the seats of the room that a row names if that room lacks nothing but seats, or else 0."""
+    if is_suitable(request.room, request, term) or not is_suitable(request.room, _without_enrollment(request), term):
+        return 0
+    return term.catalog.rooms[term.catalog.ids.index(request.room)].seats
+
+
+def _without_enrollment(request: ImportedRequest) -> ImportedRequest:
+    return request._replace(fit=request.requirements._replace(seats=0))
+
+
+def _has_meetings(requirements: Requirements, calendar: TermCalendar | None) -> bool:
+    try:
+        return bool(requested_times(calendar, resolve_dates(requirements, calendar).times))
+    except InvalidDates:
+        return False
+
+
+def is_plannable_section(request: ImportedRequest) -> bool:
+    """Return whether a request can be planned: it has meeting times and asks for one room."""
+    return request.classrooms + request.labs == 1 and bool(request.requirements.hours)
