@@ -355,7 +355,7 @@ class BulkSubmission:
         if (
             all(request(part) for part in step.parts if part.original is None)
             and all(self._correct(correction) for part in step.parts for correction in part.exceptions)
-            and all(map(release, step.former))
+            and all(map(release, step.replaced))
             and all(map(request, step.retries))
         ):
             return True
@@ -381,7 +381,7 @@ class BulkSubmission:
     ) -> None:
         """Withdraw the accepted parts and reinstate the released bookings, given the events of their releases."""
         for part in accepted:
-            if part in step.retries:  # only these can occupy the former rooms
+            if part in step.retries:  # only these can occupy the released bookings' rooms
                 self._withdraw_part(part.wish)
         for allocation, seq in releases.items():
             request = ReinstateRequest(allocation.transaction_id, allocation.faculty_id, IMPORT_UNDONE, seq)

@@ -16,9 +16,9 @@ def read_room_sources(history: RequestHistory, term: str) -> dict[int, RoomSourc
     for booking in sorted(history.revised_bookings(term), key=lambda each: each.number):
         own = _trace_rooms(booking, closure_seqs)
         # A replacement returns to the room of its predecessor, which someone may have chosen by hand.
-        for former in booking.replaced_bookings:
-            if former.answered_seq in sources and _named_room(former) == _named_room(booking):
-                inherited = sources[former.answered_seq].by_hand - {_named_room(booking)}
+        for predecessor in booking.replaced_bookings:
+            if predecessor.answered_seq in sources and _named_room(predecessor) == _named_room(booking):
+                inherited = sources[predecessor.answered_seq].by_hand - {_named_room(booking)}
                 own = own._replace(by_hand=own.by_hand | inherited)
         sources[booking.answered_seq] = own
     return sources

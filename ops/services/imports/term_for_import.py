@@ -249,7 +249,7 @@ def _imported_requirements(booking: Booking) -> Requirements | None:
 
 def sections_corrected_since_preview(history: RequestHistory, preview: ListPreview) -> list[str]:
     """Return the sections that a preview would change or release, and that someone has corrected since."""
-    affected = {(former.transaction_id, former.faculty_id) for row in preview.changed_rows for former in row.former}
+    affected = {(each.transaction_id, each.faculty_id) for row in preview.changed_rows for each in row.former}
     affected.update((booking.transaction_id, booking.faculty_id) for booking in preview.withdrawn_bookings)
     revised = chain.from_iterable(map(history.revised_bookings, history.terms))
     return [

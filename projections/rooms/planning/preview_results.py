@@ -152,14 +152,14 @@ class PreviewMove(NamedTuple):
 
 
 class ReplacementStep(NamedTuple):
-    """A step that requests the `parts`, applies their exceptions, releases `former` and then requests the `retries`.
+    """A step that requests the `parts`, applies their exceptions, releases `replaced` and requests the `retries`.
 
     A part that finds no room before the release is denied, and has a retry. Its denial keeps the class under *Today* if
     the import stops in between. If any request gets another status than previewed, reverse the whole step.
     """
 
     parts: Sequence[PreviewRow]
-    former: Sequence[SupersededAllocation]
+    replaced: Sequence[SupersededAllocation]
     retries: Sequence[PreviewRow] = ()
 
 

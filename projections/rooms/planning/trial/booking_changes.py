@@ -214,8 +214,8 @@ class BookingChanges:
         row = self._rows[index]
         rooms = {room.id for room in self._dry_run.booking(*row.wish.key).rooms_during(ALWAYS)}
         if not (row.wish.room in rooms and self._follows_named_room(index)):
-            former = [self._before[each.transaction_id] for each in row.replaced_allocations]
-            self._steps += return_to_former_rooms(self._dry_run, self._term, row, former)
+            old_states = [self._before[each.transaction_id] for each in row.replaced_allocations]
+            self._steps += return_to_former_rooms(self._dry_run, self._term, row, old_states)
 
     def _change_rooms(self) -> None:
         # A row's new room may be free only at its new times.
@@ -227,10 +227,10 @@ class BookingChanges:
                 move = self._moves.pop(index)
                 booking = self._comparisons[index].booking
                 if booking is not None and not row.is_amended:  # only now does the row count as changed
-                    former = self._superseded[index]
+                    allocation = self._superseded[index]
                     self._rows[index] = row._replace(
-                        former=(former, *row.former),
-                        changes=[FieldChange(ROOM, former.rooms, (move.room,))],
+                        former=(allocation, *row.former),
+                        changes=[FieldChange(ROOM, allocation.rooms, (move.room,))],
                         is_amended=True,
                         is_known=False,
                         has_other_features=False,
@@ -306,8 +306,8 @@ class BookingChanges:
                 parts[allocation.transaction_id, name].append(new)
         for index, new in after.items():
             row, effects = rows[index], []
-            former = [self._before[allocation.transaction_id] for allocation in row.former]
-            for old in former:
+            old_states = [self._before[allocation.transaction_id] for allocation in row.former]
+            for old in old_states:
                 if (old.requirements.times, old.placements) == (new.requirements.times, new.placements):
                     continue
                 if not row.replaced_allocations:
@@ -315,7 +315,7 @@ class BookingChanges:
                     continue
                 successors = (part for name in row.wish.names for part in parts[old.transaction_id, name])
                 passed_on = union(part.meetings for part in successors) - new.meetings
-                taken_over = union(each.meetings for each in former) - old.meetings
+                taken_over = union(each.meetings for each in old_states) - old.meetings
                 effects.append(
                     effect_between(
                         _without_past_meetings(old, first_day, passed_on),
@@ -334,7 +334,7 @@ def with_steps(preview: ListPreview, changes: AppliedChanges) -> ListPreview:
     for step in steps:
         if isinstance(step, ReplacementStep):
             *others, last = (indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes)
-            replacements += [*((index, []) for index in others), (last, step.former)]
+            replacements += [*((index, []) for index in others), (last, step.replaced)]
         elif step.changes or step.exact:
             room_changes.append(step)
         elif step.amendments:

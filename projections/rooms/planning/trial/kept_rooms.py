@@ -87,7 +87,7 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]
 
 
 def return_to_former_rooms(
-    dry_run: DryRun, term: Term, row: PreviewRow, former: Sequence[BookingState]
+    dry_run: DryRun, term: Term, row: PreviewRow, old_states: Sequence[BookingState]
 ) -> list[CorrectPlacements]:
     """Move a new booking to the room of one that it replaced, if that is free. Return the corrections."""
     request = row.wish
@@ -96,7 +96,7 @@ def return_to_former_rooms(
         return []
     if request.is_spread and len(new.placements) > 1:
         return []
-    for old in former:
+    for old in old_states:
         targets = old.rooms_during(new.meetings & old.meetings)
         # Meetings that had different rooms keep them. Otherwise new meetings follow the others.
         targets = dict.fromkeys(targets, ALWAYS) if len(targets) == 1 else targets

@@ -53,7 +53,7 @@ class ReplacementTrial:
 
     def _replace_bookings(self, indexes: Sequence[int], may_release_first: bool) -> ReplacementStep | None:
         dry_run, rows = self._dry_run, self._rows
-        former = list({allocation: None for index in indexes for allocation in rows[index].replaced_allocations})
+        replaced = list({allocation: None for index in indexes for allocation in rows[index].replaced_allocations})
         new_indexes = [index for index in indexes if rows[index].original is None]
         if may_release_first:  # the largest part has the fewest rooms to choose from
             new_indexes.sort(key=lambda index: -rows[index].wish.requirements.seats)
@@ -64,15 +64,15 @@ class ReplacementTrial:
         attempts = {index: self._denied_attempt(index) for index in waiting}
         for index in () if waiting else indexes:
             rows[index] = rows[index]._replace(exceptions=self._copy_exceptions(index, indexes))
-        for allocation in former:
+        for allocation in replaced:
             dry_run.release(allocation.transaction_id, allocation.faculty_id)
         if not all(map(self._reserve_if_free, waiting)):
             self._withdraw(new_indexes)
-            for allocation in former:
+            for allocation in replaced:
                 dry_run.reverse_release(allocation.transaction_id, allocation.faculty_id)
             return None
         parts = [attempts.get(index, rows[index]) for index in dict.fromkeys((*new_indexes, *indexes))]
-        return ReplacementStep(parts, former, [rows[index] for index in waiting])
+        return ReplacementStep(parts, replaced, [rows[index] for index in waiting])
 
     def _reserve_if_free(self, index: int) -> bool:
         row = self._rows[index]
@@ -101,12 +101,12 @@ class ReplacementTrial:
         """Give a row's new booking the exceptions of those that it replaces. Return the corrections that succeed."""
         dry_run, row, corrections = self._dry_run, self._rows[index], []
         keeps_name = not any(change.field == SECTIONS for change in row.changes)
-        former = [dry_run.booking(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
+        old_states = [dry_run.booking(each.faculty_id, each.transaction_id) for each in row.replaced_allocations]
         siblings = [self._rows[other].wish for other in indexes if {*self._rows[other].wish.names} & {*row.wish.names}]
         section_times = union(Times.of(request.requirements.hours) for request in siblings)
         handed_over = {meeting for other in indexes for meeting in self._handed_over[other]}
-        for old in former:
-            shared = union(other.meetings for other in former if other is not old)
+        for old in old_states:
+            shared = union(other.meetings for other in old_states if other is not old)
             new = dry_run.booking(*row.wish.key)
             proposed = corrections_for_exceptions(
                 old, new, self._first_day, section_times, shared, keeps_name=keeps_name, handed_over=handed_over

@@ -58,11 +58,11 @@ def rows_with_clashes(
     replaced = {(each.faculty_id, each.transaction_id) for each in withdrawn}
     for (faculty_id, transaction_id), (index, outcome) in sent.items():
         origin = Origin.from_stored(outcome.fit.origin)
-        former = [classes[seq] for seq in (outcome.seq, *(origin.replaces if origin else ())) if seq in classes]
+        predecessors = [classes[seq] for seq in (outcome.seq, *(origin.replaces if origin else ())) if seq in classes]
         if outcome.fit.also:  # a cross-listed class takes the place of its denied sections
-            former += [denials[name] for name in rows[index].wish.names if name in denials]
-        changes.append((build(term, (faculty_id, request_id_of(transaction_id)), outcome), former))
-        replaced.update(old.key for old in former)
+            predecessors += [denials[name] for name in rows[index].wish.names if name in denials]
+        changes.append((build(term, (faculty_id, request_id_of(transaction_id)), outcome), predecessors))
+        replaced.update(old.key for old in predecessors)
     by_account = defaultdict[str, list[TaughtClass]](list)
     for taught in (*(old for old in classes.values() if old.key not in replaced), *(new for new, _ in changes)):
         for account in taught.accounts:
