@@ -127,20 +127,22 @@ class BulkSubmission:
 
     def adopt_preview(self, preview: ListPreview) -> None:
         """Send the remaining requests as in this preview, which must cover the whole import."""
-        rows, self.preview = preview.rows, preview
-        self._request_batches = [  # the rows of a cross-listed class share one request
-            list({rows[index].wish.key: rows[index].wish for index in step if not rows[index].seq}.values())
-            for step in (preview.first, preview.planned, preview.last)
+        self.preview = preview
+        rows = preview.rows
+        self._request_batches = [
+            _requests_to_send(rows, step) for step in (preview.first, preview.planned, preview.last)
         ]
         self._requests = {row.wish.transaction_id: row.wish for row in rows if not (row.seq or row.is_refused)}
         self.total = len(self._requests.keys() | self.results.keys())
         """The number of requests that have been sent or are to be sent."""
         self._bookings_to_withdraw = deque(preview.withdrawn_bookings)
-        self._effective_date, self._first_day = preview.since, str(preview.first_day or "")
+        self._effective_date = preview.since
+        self._first_day = str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
         self._over_capacity_keys = {row.wish.key for row in rows if row.is_over_capacity}
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
-        self._moves, self._moves_transaction_id = preview.moves, str(uuid4())
+        self._moves = preview.moves
+        self._moves_transaction_id = str(uuid4())
         self._original_requests = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
         self._steps = deque(map(_with_transaction_ids, preview.steps))
 
@@ -209,7 +211,8 @@ class BulkSubmission:
         answer = self._ask_primary(DirectoryRequest(str(uuid4()), start), role)
         if isinstance(answer, Res) and answer.status != ACCEPTED:
             raise refusal_error("start the import", answer)
-        self.import_id, self._attribution = start.import_id, Attribution(import_id=start.import_id)
+        self.import_id = start.import_id
+        self._attribution = Attribution(import_id=start.import_id)
         return self.last_seq
 
     def save_answers(self) -> None:
@@ -244,7 +247,9 @@ class BulkSubmission:
 
         Raise OperationError if a faculty or the servers are unreachable or a release fails, or KeysError.
         """
-        self._unanswered_count, self.is_halted, self.move_refusal = 0, False, None
+        self._unanswered_count = 0
+        self.is_halted = False
+        self.move_refusal = None
         self.mismatches.clear()
         self._require_keys()
         if not (self._withdraw_missing_rows() and self._send_steps(stops_on_signals)):
@@ -255,9 +260,9 @@ class BulkSubmission:
             self._send_requests(self._select_unresolved_requests(step), stops_on_signals)
             # A failover can reorder the requests in flight. If a later step overtook one, it could take a planned room.
             if unresolved := self._select_unresolved_requests(step):
-                is_stalled = any(self._request_batches[number + 1 :]) and all(
-                    row.transaction_id in self.results for row in unresolved
-                )
+                # If some have no result at all, a signal or a pause stopped the batch instead.
+                were_all_sent = all(row.transaction_id in self.results for row in unresolved)
+                is_stalled = were_all_sent and any(self._request_batches[number + 1 :])
                 break
             if self._moves and not self._should_halt:
                 self._apply_moves(stops_on_signals)
@@ -307,9 +312,11 @@ class BulkSubmission:
         """Send the steps, removing each once it is applied. Return whether all were applied."""
         while self._steps and not self._should_halt:
             step = self._steps[0]
-            if not (
-                self._replace(step, stops_on_signals) if isinstance(step, ReplacementStep) else self._correct(step)
-            ):
+            if isinstance(step, ReplacementStep):
+                is_applied = self._replace(step, stops_on_signals)
+            else:
+                is_applied = self._correct(step)
+            if not is_applied:
                 break
             self._steps.popleft()
         return not self._steps
@@ -352,6 +359,7 @@ class BulkSubmission:
                 releases[allocation] = seq
             return bool(seq)
 
+        # The four phases of a `ReplacementStep` stop at the first command that fails.
         if (
             all(request(part) for part in step.parts if part.original is None)
             and all(self._correct(correction) for part in step.parts for correction in part.exceptions)
@@ -509,6 +517,12 @@ class BulkSubmission:
         return not self._should_halt
 
 
+def _requests_to_send(rows: Sequence[PreviewRow], indexes: Iterable[int]) -> list[ImportedRequest]:
+    # The rows of a cross-listed class share one request.
+    by_key = {rows[index].wish.key: rows[index].wish for index in indexes if not rows[index].seq}
+    return list(by_key.values())
+
+
 def _with_transaction_ids(step: CorrectPlacements | ReplacementStep) -> CorrectPlacements | ReplacementStep:
     def with_id(correction: CorrectPlacements) -> CorrectPlacements:
         return correction._replace(transaction_id=str(uuid4()))
@@ -533,8 +547,6 @@ def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, .
 
 def _is_unresolved(response: Res | None) -> bool:
     """Return whether a request has no final result yet, so that a retry could change its outcome."""
-    return (
-        response is None
-        or response.status == UNKNOWN
-        or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED)
-    )
+    if response is None or response.status == UNKNOWN:
+        return True
+    return response.status == UNAVAILABLE and response.code not in NOT_RETRIED

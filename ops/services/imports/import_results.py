@@ -226,11 +226,13 @@ class ImportReport:
         self, latest: PreviewRow, result: Result | Res | None, former_rooms: Sequence[str]
     ) -> tuple[str, str, Sequence[str]]:
         """Return a row's status, and the transaction id and rooms of the booking that it has afterwards."""
-        status, transaction_id = PENDING if result is None else result.status, latest.wish.transaction_id
+        status = PENDING if result is None else result.status
+        transaction_id = latest.wish.transaction_id
         rooms: Sequence[str] = current_rooms(result) if result is not None and status == ACCEPTED else ()
         if latest.is_released:
             status, rooms = CANCELED, ()
-        elif latest.former and self._may_change_bookings and not rooms and status != ACCEPTED:
+        elif latest.former and self._may_change_bookings and status != ACCEPTED:
+            # The change was refused or is still pending, so the section has its old booking.
             rooms, transaction_id = former_rooms, latest.former[0].transaction_id
         if latest.conflict is not None and status != PENDING:
             status = UNCLEAR if latest.conflict == Conflict.AMBIGUOUS else DENIED
@@ -238,7 +240,9 @@ class ImportReport:
 
     def _describe_room_problem(self, index: int, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish
-        if not (request.keeps_room or self._parsed_file.keeps_rooms) or row.is_known or row.former or row.conflict:
+        keeps_rooms = request.keeps_room or self._parsed_file.keeps_rooms
+        is_new = not (row.is_known or row.former or row.conflict)
+        if not (keeps_rooms and is_new):
             return ""
         problems = list(self._describe_other_named_rooms(self._parsed_file.requests[index], rooms))
         if request.keeps_room and request.room not in rooms:
@@ -345,7 +349,7 @@ class ImportReport:
             is_withdrawn = self._preview.options.releases_missing
         else:
             is_withdrawn = booking.transaction_id in self._submission.withdrawn_ids
-        status = CANCELED if is_withdrawn else DENIED if booking.is_denied else ACCEPTED
+        status = _missing_booking_status(booking, is_withdrawn)
         request = ImportedRequest(0, booking.transaction_id, booking.faculty_id, booking.program, 0, 0, booking.fit)
         return RowResult(
             RowKind.MISSING,
@@ -371,10 +375,15 @@ class ImportReport:
         assert self._preview is not None
         result = self._missing_booking_result(member.booking)
         is_removed = (member.name, member.booking.transaction_id) not in self._remaining_members
-        note = "removed" if is_removed else "stuck" if self._preview.options.releases_missing else "kept"
+        if is_removed:
+            note = "removed"
+        elif self._preview.options.releases_missing:
+            note = "stuck"
+        else:
+            note = "kept"
         return result._replace(
             name=member.name,
-            status=CANCELED if is_removed else DENIED if member.booking.is_denied else ACCEPTED,
+            status=_missing_booking_status(member.booking, is_removed),
             transaction_id=None,
             rooms=() if is_removed else member.booking.rooms,
             notes=[self._translate(f"imports.notes.member_{note}", name=result.name)],
@@ -395,3 +404,9 @@ class ImportReport:
             rooms,
             reason="; ".join(diagnostics_in_words(remarks, self._translate)),
         )
+
+
+def _missing_booking_status(booking: UnpairedBooking, is_withdrawn: bool) -> str:
+    if is_withdrawn:
+        return CANCELED
+    return DENIED if booking.is_denied else ACCEPTED

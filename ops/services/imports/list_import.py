@@ -175,7 +175,8 @@ class ListImport:
             causes = self.send_round(submission)
             if submission.is_complete or submission.takes_whole_week:
                 return
-            if not (submission.is_halted and (submission.mismatches or submission.move_refusal is not None)):
+            is_preview_outdated = submission.mismatches or submission.move_refusal is not None
+            if not (submission.is_halted and is_preview_outdated):
                 if not self.is_in_foreground and len(submission.unresolved_requests) < unresolved_count:
                     continue  # a failover only interrupted the list
                 return

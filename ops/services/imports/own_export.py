@@ -92,6 +92,10 @@ class OwnExport:
                     relevant.append(each._replace(lines=read_lines))
             return relevant
 
+        combinable = []
+        for group in parsed.combinable_listings:
+            if all(member.transaction_id in ids for member in group.members):
+                combinable.append(group)
         timed_ids = [request.transaction_id for request in self.unchanged if request.fit and request.fit.hours]
         return replace(
             parsed,
@@ -101,9 +105,7 @@ class OwnExport:
             problems=about_read_rows(parsed.problems),
             times_texts={**dict.fromkeys(timed_ids, ""), **parsed.times_texts},
             combined_listings=[group for group in parsed.combined_listings if group.request.transaction_id in ids],
-            combinable_listings=[
-                group for group in parsed.combinable_listings if {each.transaction_id for each in group.members} <= ids
-            ],
+            combinable_listings=combinable,
             read_by_room=parsed.read_by_room and partial(self.to_import, parsed.read_by_room),
             read_as_booked=parsed.read_as_booked and partial(self.to_import, parsed.read_as_booked),
             exported=frozenset(self.kept_keys),
@@ -155,9 +157,11 @@ def find_own_export(
         match = matches.get(row.position)
         if row.cells.get("ended"):  # from --all; such a row requests nothing
             continue
-        if match and match.is_unchanged and not (has_answers and is_editable(match.booking)):
-            unchanged.append((row, match.booking))
-            continue
+        if match and match.is_unchanged:
+            may_have_new_meaning = has_answers and is_editable(match.booking)
+            if not may_have_new_meaning:
+                unchanged.append((row, match.booking))
+                continue
         bookings = [match.booking] if match else []
         if not match or row.section != _section_of(match.booking):
             bookings += by_section[row.section]
@@ -187,10 +191,12 @@ def _section_of(booking: Booking) -> tuple[str, ...]:
 def _fits_in_one_row(booking: Booking, namesakes: Sequence[Booking], list_name: str) -> bool:
     """Return whether an import can find a booking by its exported row, and apply an edit without changing more."""
     requirements, origin = booking.requirements, booking.origin
-    if booking.owner or not requirements.hours or (origin and (origin.name or origin.list_name not in ("", list_name))):
+    has_other_listed_name = origin and origin.name
+    is_from_other_list = origin and origin.list_name not in ("", list_name)
+    if booking.owner or not requirements.hours or has_other_listed_name or is_from_other_list:
         return False  # the row would become a second booking
     if requirements.also or requirements.cancelled or booking.headcount:
-        return False
+        return False  # a row cannot describe cross-listed sections, cancelled meetings or a spread booking
     if booking.revision_seqs and len(schedule_of_booking(booking, today()).placements) > booking.room_count:
         return False  # the room of a moved meeting would be requested for all meetings
     # The rows of a divided section would be merged. Its lab and its exam are read separately.

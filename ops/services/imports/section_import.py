@@ -70,7 +70,8 @@ def check_sections(
         raise Forbidden(f"{actor.name} does not act for the programs of any faculty (program:F/*)")
     resolver = FacultyResolver(config.faculty_names())
     term = sections.term
-    numbers = (resolver.find_id(cell_text(faculty)) for faculty in {row.faculty for row in sections.rows})
+    faculties = {row.faculty for row in sections.rows}
+    numbers = (resolver.find_id(cell_text(faculty)) for faculty in faculties)
     faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
     for faculty_id in sorted(faculty_ids):
         actor.require_role(principals.program(faculty_id))
@@ -117,7 +118,8 @@ def import_sections(
     job = _UnattendedImport(
         log, config, get_actor(), term, parsed_file, options, sections.whole_term, check_permission=check_permission
     )
-    preview, receipts = job.plan(), {}
+    preview = job.plan()
+    receipts = {}
     job.actor = get_actor()
     submission = None
     if sender is not None:

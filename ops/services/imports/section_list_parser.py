@@ -235,7 +235,7 @@ def _find_roomless_sections(rows: Sequence[Section], left_out: Sequence[SkippedR
 
 def _fields_used_in_list(rows: Sequence[Section]) -> Iterator[str]:
     """Yield the fields that all rows state if any has them, as with a file's columns."""
-    if any(row.weeks is not UNSET or row.first or row.until or row.on or row.dates for row in rows):
+    if any(row.weeks is not UNSET or _has_dates(row) for row in rows):
         yield "dates"
     if any(row.cross_list is not UNSET for row in rows):
         yield "cross_listing"
@@ -345,13 +345,13 @@ def _parse_rows_as_table(
     if not any(map(_has_times, rows)):
         raise InvalidImportFile(Diagnostic("no_hours"))  # a file without times would request rooms for the whole week
     # A column states its field, so a field that no row has gets none.
-    omitted = [field for field in _OPTIONAL_FIELDS if all(getattr(row, field) in (None, UNSET) for row in rows)]
+    omitted = [field for field in _OPTIONAL_FIELDS if _is_omitted(field, rows)]
     fields = [field for field in _FIELDS if field not in omitted]
     titles, columns = [*fields, "cross list"], [*fields, CROSS_LISTING]
     has_accounts = any(row.accounts for row in rows)
     if has_accounts:
         titles, columns = [*titles, "accounts"], [*columns, "accounts"]
-    has_dates = any(row.first or row.until or row.on or row.dates for row in rows)
+    has_dates = any(_has_dates(row) for row in rows)
     if has_dates:
         titles, columns = [*titles, "first date", "last date"], [*columns, DATES, DATES]
     table = [Row(0, titles)]
@@ -362,7 +362,8 @@ def _parse_rows_as_table(
         except _InvalidRowField as error:
             # With invalid times, the reader also leaves out the section's other rows, so that it keeps its meetings.
             field_errors[index] = [error.diagnostic]
-            part, days = msgspec.structs.replace(row, hours=_INVALID_HOURS), ("", "")
+            part = msgspec.structs.replace(row, hours=_INVALID_HOURS)
+            days = "", ""
         cells = [cell_text(getattr(part, field)) for field in (*fields, "cross_list")]
         cells += ["; ".join(row.accounts or ())] if has_accounts else []
         table.append(Row(index + 1, [*cells, *days] if has_dates else cells))
@@ -416,9 +417,14 @@ def _parse_dates(texts: Sequence[str]) -> tuple[DatedSpan, ...]:
 
 def _date_range_cells(row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
     """Return the cells for a row's first and last day. An open end is the term's. Raises _InvalidField."""
-    if not (row.first or row.until or row.on):
+    if row.on:
+        field = "on"
+    elif row.first:
+        field = "from"
+    elif row.until:
+        field = "until"
+    else:
         return "", ""
-    field = "on" if row.on else "from" if row.first else "until"
     if calendar is None:
         raise _InvalidRowField(field, "the term has no dates yet; set them first, or send weeks instead")
     if row.on and (row.first or row.until):
@@ -429,6 +435,14 @@ def _date_range_cells(row: Section, calendar: TermCalendar | None) -> tuple[str,
         raise _InvalidRowField(field, f"the last day, {row.until}, is before the first day, {row.first}")
     last = row.on or row.until or max(calendar.last, row.first or calendar.last)
     return str(row.on or row.first or min(calendar.first, last)), str(last)
+
+
+def _has_dates(row: Section) -> bool:
+    return bool(row.first or row.until or row.on or row.dates)
+
+
+def _is_omitted(field: str, rows: Sequence[Section]) -> bool:
+    return all(getattr(row, field) in (None, UNSET) for row in rows)
 
 
 def _has_times(row: Section) -> bool:

@@ -69,6 +69,7 @@ def term_details(
         name = (origin and origin.name) or section_name(booking.program, requirements.group)
         names = name, *requirements.also
         sections.update((booking.faculty_id, name) for name in names)
+        # An exam from a list of its own is no part of its section, unlike a single date in the list of classes.
         if origin and (origin.is_beside_classes or origin.meanings or not is_short_event(requirements)):
             for name in names:
                 origins[booking.faculty_id, name].append((booking, origin))
@@ -137,7 +138,8 @@ def _requests_for_row_matching(history: RequestHistory, term: str) -> dict[Booki
     origins = {}
     for booking in sorted(history.bookings(term), key=lambda each: _release_or_dismissal_reason(each) == ROW_MISSING):
         may_return = _release_or_dismissal_reason(booking) not in (None, ROW_CHANGED, HOURS_CHANGED, IMPORT_UNDONE)
-        if booking.parameters.fit and (booking.state == CONFIRMED or booking.row in denials or may_return):
+        is_current = booking.state == CONFIRMED or booking.row in denials
+        if booking.parameters.fit and (is_current or may_return):
             origins[booking] = booking.origin
     replaced = {seq for origin in origins.values() if origin for seq in origin.replaces}
     return {

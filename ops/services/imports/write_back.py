@@ -153,9 +153,8 @@ def _row_rooms_and_note(
     rooms_at_once = len(times_by_overlap_count(placement.when.times for placement in section.placements))
     rooms = _usual_rooms(section, max(sum(request.counts), rooms_at_once))
     notes = list(_describe_room_exceptions(section, rooms, translate))
-    if requirements.hours != section.fit.hours or (
-        requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
-    ):
+    has_other_weeks = requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
+    if requirements.hours != section.fit.hours or has_other_weeks:
         dated_times = section.meeting_times
         times = (
             meetings_in_words(dated_times, translate)

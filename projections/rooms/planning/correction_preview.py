@@ -106,16 +106,16 @@ class CorrectionPreview(NamedTuple):
 def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacements) -> CorrectionPreview:
     """Like `preview_change`, but list only changes of room. Kept for backward compatibility."""
     preview = preview_change(machine, command)
-    sections = [
-        PreviewedSection(
-            *effect.key,
-            name=effect.names[0],
-            fit=effect.requirements,
-            moves=[PreviewedMove(*change) for change in effect.room_changes],
-            unplaced=effect.unplaced,
-            over_capacity=effect.over_capacity,
-        )
-        for effect in preview.effects
-        if not effect.is_empty
-    ]
+    sections = [_previewed_section(effect) for effect in preview.effects if not effect.is_empty]
     return CorrectionPreview(preview.answer, sections)
+
+
+def _previewed_section(effect: BookingEffect) -> PreviewedSection:
+    return PreviewedSection(
+        *effect.key,
+        name=effect.names[0],
+        fit=effect.requirements,
+        moves=[PreviewedMove(*change) for change in effect.room_changes],
+        unplaced=effect.unplaced,
+        over_capacity=effect.over_capacity,
+    )

@@ -63,11 +63,8 @@ class ImportPreview:
         planner = partial(plan_rooms, ignore_order=options.ignore_order, out_of_time=out_of_time, progress=progress)
         if earlier is not None and earlier.planned_rooms and not options.in_order:
             resumed_preview = self._copy()._run(wishes, term, options, planner, context, earlier)
-            if all(
-                row.has_room
-                for earlier_row, row in zip(earlier.rows, resumed_preview.rows, strict=True)
-                if earlier_row.planned
-            ):
+            pairs = zip(resumed_preview.rows, earlier.rows, strict=True)
+            if all(row.has_room for row, earlier_row in pairs if earlier_row.planned):
                 return resumed_preview
             replanned = self.run(wishes, term, options, out_of_time, progress, context=context)
             return replanned if replanned.assigned_count > resumed_preview.assigned_count else resumed_preview
@@ -80,11 +77,8 @@ class ImportPreview:
         if all(row.has_room for row in planned_preview.rows):
             return planned_preview
         in_order = unplanned._run(wishes, term, options._replace(in_order=True), planner, context)
-        if all(
-            row.has_room
-            for row, ordered_row in zip(planned_preview.rows, in_order.rows, strict=True)
-            if ordered_row.has_room
-        ):
+        pairs = zip(planned_preview.rows, in_order.rows, strict=True)
+        if all(row.has_room for row, ordered_row in pairs if ordered_row.has_room):
             return planned_preview
         return in_order._replace(options=options, is_plan_dropped=True)
 

@@ -84,9 +84,9 @@ def plan_rooms(
         for (section, transaction_id, room, *_), destination in zip(allocations, ids[len(sections) :], strict=False)
         if destination is not None and destination != term.catalog.ids[room]
     ]
-    required_sections = (0 if ignore_order else planner.served_in_order) | sum(
-        1 << section for section in problem.homes
-    )
+    required_sections = sum(1 << section for section in problem.homes)
+    if not ignore_order:
+        required_sections |= planner.served_in_order
     unassigned_bound = unassigned_lower_bound(
         assignment, required_sections, unassignable_sections(assignment, required_sections)
     )
@@ -160,18 +160,14 @@ class _Planner:
         search = Search(unordered, 0, self._progress_callback(Phase.SEARCH, ignores_order=True))
         search.maximize_assigned(unassigned_bound)
         search.assign_by_priority(self._largest_first_order)
-        if (
-            self._ignore_order
-            and unordered.unassigned.bit_count() == unassigned_bound
-            and not self._movable_allocations
-        ):
+        is_optimal = unordered.unassigned.bit_count() == unassigned_bound and not self._movable_allocations
+        if self._ignore_order and is_optimal:
             return unordered, _assigned_count(unordered)
         if ordered_assignment is None:
             ordered_assignment = self._search_in_order() if unordered.unassigned else unordered
-        if (
-            _assigned_count(unordered) > _assigned_count(ordered_assignment)
-            and not unordered.unassigned & self.served_in_order
-        ):
+        # The search that ignores the order may happen to serve every section that list order serves.
+        respects_order = not unordered.unassigned & self.served_in_order
+        if respects_order and _assigned_count(unordered) > _assigned_count(ordered_assignment):
             ordered_assignment = Assignment(self._problem, enumerate(unordered.rooms))
             self._create_ordered_search(ordered_assignment).assign_by_priority(self._list_order)
         ordered_assignment = self._improve_by_moving(ordered_assignment, ignores_order=False)
@@ -272,7 +268,8 @@ def _explain_unassigned(
     for section, room in zip(problem.sections, assignment.rooms, strict=True):
         if room != NO_ROOM:
             rooms.take(section, problem.positions[room])
-    bookings = [section.fit for section in (*problem.sections, *(allocation.section for allocation in allocations))]
+    bookings = [section.fit for section in problem.sections]
+    bookings += [allocation.section.fit for allocation in allocations]
     class_hours = TeachingHours.usual(bookings, for_series=True)
     event_hours = TeachingHours.usual(bookings, for_series=False)
     competing_sections = {index for slot in slots for index in slot.sections}

@@ -52,9 +52,10 @@ class PlanningProblem:
         self.building = [catalog.building_at[position] for position in self.positions]
         self.parts = [self._renumber_rooms(catalog.bits[position]) for position in self.positions]
         self.joined = sum(1 << room for room, parts in enumerate(self.parts) if parts != 1 << room)
-        self.overlapping = [
-            [other for other in positions_in(parts | self.joined) if self.parts[other] & parts] for parts in self.parts
-        ]
+        self.overlapping = [self._rooms_sharing(parts) for parts in self.parts]
+
+    def _rooms_sharing(self, parts: int) -> list[int]:
+        return [room for room in positions_in(parts | self.joined) if self.parts[room] & parts]
 
     def _encode_sections(
         self, rooms: TermRooms, new_sections: Sequence[Section], movable: Sequence[MovableAllocation]
@@ -69,23 +70,24 @@ class PlanningProblem:
             *(_possible_rooms(rooms, allocation) for allocation in movable),
         ]
         self.candidates = [renumbered(choice) for choice in choices]
-        self.levels = [
-            [renumbered(level) for level in rooms.rank_rooms(section, choice)]
-            for section, choice in zip(self.sections, choices, strict=True)
-        ]
+        self.levels: list[list[int]] = []
+        for section, choice in zip(self.sections, choices, strict=True):
+            self.levels.append([renumbered(level) for level in rooms.rank_rooms(section, choice)])
 
     def _encode_conflicts(self, calendar: TermCalendar | None) -> None:
         times = [section.fit.times for section in self.sections]
         slots_by_hours, self.slot_times = time_slots(dict.fromkeys(times), calendar)
         self.slots = [slots_by_hours[hours] for hours in times]
-        self.duration = [sum(end - start for start, end in meetings(hours)) for hours in times]
+        self.duration: list[int] = []
+        for hours in times:
+            self.duration.append(sum(end - start for start, end in meetings(hours)))
         self.in_slot = [0] * len(self.slot_times)
         for section, slots in enumerate(self.slots):
             for slot in slots:
                 self.in_slot[slot] |= 1 << section
-        neighbors = {
-            hours: reduce(or_, (self.in_slot[slot] for slot in slots)) for hours, slots in slots_by_hours.items()
-        }
+        neighbors = {}
+        for hours, slots in slots_by_hours.items():
+            neighbors[hours] = reduce(or_, (self.in_slot[slot] for slot in slots))
         self.neighbors = [neighbors[hours] for hours in times]
 
     def _renumber_rooms(self, room_mask: int) -> int:

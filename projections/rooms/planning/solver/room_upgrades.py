@@ -126,11 +126,10 @@ class _Exchanges:
         if len(course.in_building) < 2:
             return
         candidates, rooms = self._problem.candidates, self._assignment.rooms
-        candidate_buildings = [
-            building_rooms
-            for building_rooms in self._room_mask_by_building.values()
-            if all(candidates[section] & building_rooms for section in course.sections)
-        ]
+        candidate_buildings = []
+        for building_rooms in self._room_mask_by_building.values():
+            if all(candidates[section] & building_rooms for section in course.sections):
+                candidate_buildings.append(building_rooms)
         for building_rooms in self.random.sample(candidate_buildings, min(BUILDINGS_TRIED, len(candidate_buildings))):
             cost_before = self.total
             sections_elsewhere = [section for section in course.sections if not building_rooms >> rooms[section] & 1]

@@ -42,9 +42,9 @@ def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet)
     members = list(positions_in(hall_set.sections))
     moment = problem.slot_times[hall_set.slot]
     member_requirements = [problem.sections[member].fit for member in members]
-    common_needs = set.intersection(
-        *({normalize_name(need) for need in requirements.needs} for requirements in member_requirements)
-    )
+    common_needs = {normalize_name(need) for need in member_requirements[0].needs}
+    for requirements in member_requirements[1:]:
+        common_needs &= {normalize_name(need) for need in requirements.needs}
     new_sections = [member for member in members if member not in problem.homes]
     return FullSlot(
         hours=_common_period(member_requirements, moment, problem.calendar),

@@ -46,5 +46,10 @@ def time_slots(all_times: Collection[Hours], calendar: TermCalendar | None = Non
 def _overlapping_week_groups(week_sets: Collection[Weeks]) -> Sequence[frozenset[Weeks]]:
     """Return the largest combinations of `week_sets` that have a week in common."""
     single_weeks = sorted({week for weeks in week_sets for week in each_week(weeks)})
-    classes = dict.fromkeys(frozenset(weeks for weeks in week_sets if weeks & week) for week in single_weeks)
-    return [week_class for week_class in classes if not any(week_class < other for other in classes)]
+    groups: list[frozenset[Weeks]] = []
+    for week in single_weeks:
+        group = frozenset(weeks for weeks in week_sets if weeks & week)
+        if not any(group <= other for other in groups):
+            groups = [other for other in groups if not other < group]
+            groups.append(group)
+    return groups

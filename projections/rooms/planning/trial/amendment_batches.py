@@ -38,9 +38,11 @@ def amend_in_batches(rows: Sequence[RowAmendment], apply: Apply) -> AmendmentBat
         dropped_rows: list[RowAmendment] = []
         while batch and (refusal := apply([row.amendment for row in batch])) is not None:
             if len(batch) == 1:
-                refusals[batch[0].amendment], batch = refusal, ()
+                refusals[batch[0].amendment] = refusal
+                batch = ()
             elif roomless_rows := _amendments_in_refusal(batch, refusal):
-                dropped_rows, batch = dropped_rows + roomless_rows, [row for row in batch if row not in roomless_rows]
+                dropped_rows += roomless_rows
+                batch = [row for row in batch if row not in roomless_rows]
             else:  # too large for one correction, or the refusal names no section
                 middle = len(batch) // 2
                 attempt(batch[:middle])

@@ -109,10 +109,12 @@ class BookingChanges:
             self._change_rooms()
             if self._exclude_displaced_meetings():
                 self._change_rooms()
-            if not follows_steps:
+            if not follows_steps:  # such a sender sends each kind of step once, so there can be no second round
                 break
             self._seat_grown_classes()
             if len(self._steps) == step_count:
+                # Nothing else succeeded. A replacement may still fit into the room of the booking that it replaces,
+                # but releasing that first is safe only if the release can be reversed.
                 may_release_first = can_reverse and self._options.releases_missing
                 if not (may_release_first and self._replace(moves_at_once=True, may_release_first=True)):
                     break
@@ -159,7 +161,8 @@ class BookingChanges:
         """Repeat each new enrollment that found no larger room, if a later step has freed one."""
         catalog = self._term.catalog
         remaining = date_scope(self._term.calendar, self._dry_run.since).times
-        grown, self._grown, free_rooms = self._grown, [], FreeRooms(self._term)
+        free_rooms = FreeRooms(self._term)
+        grown, self._grown = self._grown, []
         for amendment in grown:
             booking = self._dry_run.booking(*amendment[:2])
             fit, times = booking.requirements, booking.meetings & remaining
@@ -172,7 +175,8 @@ class BookingChanges:
 
     def _replace(self, *, moves_at_once: bool, may_release_first: bool = False) -> bool:
         """Try the remaining replacements, and return whether any succeeded."""
-        rows, exchanges, self._exchanges = self._rows, self._exchanges, []
+        rows = self._rows
+        exchanges, self._exchanges = self._exchanges, []
         for exchange in exchanges:
             # A part that replaces only denied requests has no room to lose. It is planned with the new rows.
             indexes = [index for index in exchange.indexes if rows[index].replaced_allocations]
@@ -204,7 +208,9 @@ class BookingChanges:
         request, comparison = self._rows[index].wish, self._comparisons[index]
         fields = {change.field for change in comparison.changes}
         is_placed = not all(each.may_return_to_named_room for each in comparison.former)
-        return request.keeps_room and not (is_placed and FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES)))
+        # A class that was moved by hand stays there if it merely passes to another faculty.
+        only_changes_faculty = FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES))
+        return request.keeps_room and not (is_placed and only_changes_faculty)
 
     def _await_named_room(self, index: int) -> None:
         row = self._rows[index]
@@ -294,11 +300,8 @@ class BookingChanges:
     def _add_effects(self) -> None:
         """Set what happens to each changed row's meetings, except those that only pass between its section's parts."""
         rows, first_day = self._rows, self._first_day
-        indexes = [
-            index
-            for index, row in rows.items()
-            if row.former and not row.is_refused and (row.is_amended or row.replaced_allocations)
-        ]
+        applied = {index: row for index, row in rows.items() if row.former and not row.is_refused}
+        indexes = [index for index, row in applied.items() if row.is_amended or row.replaced_allocations]
         after = {index: self._dry_run.booking(*rows[index].wish.key) for index in indexes} if self._steps else {}
         parts = defaultdict[tuple[str, str], list[BookingState]](list)
         for index, new in after.items():
@@ -333,8 +336,10 @@ def with_steps(preview: ListPreview, changes: AppliedChanges) -> ListPreview:
     indexes = {row.wish.key: index for index, row in changes.rows.items()} if steps else {}
     for step in steps:
         if isinstance(step, ReplacementStep):
-            *others, last = (indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes)
-            replacements += [*((index, []) for index in others), (last, step.replaced)]
+            parts = [indexes[row.wish.key] for row in (*step.parts, *step.retries) if row.wish.key in indexes]
+            # The old bookings are released only once the last part has its room.
+            replacements += [(index, []) for index in parts[:-1]]
+            replacements.append((parts[-1], step.replaced))
         elif step.changes or step.exact:
             room_changes.append(step)
         elif step.amendments:

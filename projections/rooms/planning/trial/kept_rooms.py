@@ -64,9 +64,9 @@ def change_rooms(dry_run: DryRun, term: Term, moves: Mapping[int, NamedRoomMove]
         if request.is_spread:  # the named room seats everyone, so it replaces all the others
             replaced = [] if room in rooms else changes[amendment][:1]
             changes[amendment] = [each if each in replaced else each._replace(to="") for each in changes[amendment]]
-        if (changes[amendment] or amendment.origin) and is_suitable(
-            room, request._replace(fit=booking.requirements).as_listed(), term
-        ):
+        # A booking that is already in the room may still have to record it in its origin.
+        needs_correction = changes[amendment] or amendment.origin
+        if needs_correction and is_suitable(room, request._replace(fit=booking.requirements).as_listed(), term):
             rows[index] = RowAmendment(amendment, request.program, booking.requirements)
 
     # One blocked move would make the servers refuse all. Its section stays, which may block further ones.
@@ -92,7 +92,9 @@ def return_to_former_rooms(
     """Move a new booking to the room of one that it replaced, if that is free. Return the corrections."""
     request = row.wish
     new = dry_run.booking(*row.wish.key)
-    if sum(request.room_counts) != 1 or not new.requirements.hours or any(each.field == ROOMS for each in row.changes):
+    is_timed_single_room = sum(request.room_counts) == 1 and bool(new.requirements.hours)
+    has_new_room_counts = any(change.field == ROOMS for change in row.changes)
+    if has_new_room_counts or not is_timed_single_room:
         return []
     if request.is_spread and len(new.placements) > 1:
         return []

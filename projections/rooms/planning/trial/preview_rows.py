@@ -53,15 +53,16 @@ class RowPreparer:
         if booking is not None:
             return self._row_for_booking(comparison, booking)
         self._dry_run.program_id(request.faculty_id, request.program)
+        # `spread` is for new rows. A row that replaces a booking is spread only if that booking was.
         keeps_kind = self._options.changes_bookings and any(each.is_active for each in comparison.former)
         if request.is_spread or (self._options.spread and not keeps_kind):
             request = request._replace(is_spread=request.can_be_spread)
         row = PreviewRow(
             request,
             _NO_RESULT,
-            False,
-            0,
-            self._dry_run.names[request.faculty_id].similar_names(request.program),
+            is_known=False,
+            had=0,
+            alike=self._dry_run.names[request.faculty_id].similar_names(request.program),
             former=self._superseded_allocations(comparison.former),
             changes=comparison.changes,
             conflict=comparison.conflict,
@@ -132,9 +133,9 @@ class RowPreparer:
         return PreviewRow(
             _with_dates(row, row.fit, self._term.calendar),
             result,
-            not is_amended,
-            0,
-            (),
+            is_known=not is_amended,
+            had=0,
+            alike=(),
             former=self._superseded_allocations(comparison.former),
             is_released=booking.is_released and not self._is_finished_part(row, booking),
             original=original,
@@ -186,7 +187,7 @@ class RowPreparer:
             )
             if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn_seqs:
                 return latest
-            if outcome.seq in self._withdrawn_seqs:
+            if outcome.seq in self._withdrawn_seqs:  # the row left the list and has returned, so it counts as new
                 latest = None
             request = request._replace(transaction_id=derive_next_id(request.transaction_id))
         if self._dry_run.is_held(request) or latest is None or self._should_retry(index, latest):
@@ -217,13 +218,16 @@ class RowPreparer:
         return row._replace(wish=request, is_known=self._dry_run.is_held(request), gone=missing_labels)
 
 
+def _is_limited_to_dates(requirements: Requirements) -> bool:
+    has_range = requirements.since or requirements.first or requirements.last
+    return bool(has_range or requirements.weeks or requirements.dates)
+
+
 def _with_dates(
     request: ImportedRequest, requirements: Requirements | None, calendar: TermCalendar | None
 ) -> ImportedRequest:
     """Return a request with these requirements, and with the schedule that their dates mean."""
-    if requirements and (
-        requirements.weeks or requirements.since or requirements.first or requirements.last or requirements.dates
-    ):
+    if requirements and _is_limited_to_dates(requirements):
         with suppress(InvalidDates):  # the request's result reports them
             requirements = resolve_dates(requirements, calendar)
     return request if requirements is request.fit else request._replace(fit=requirements)

@@ -58,12 +58,15 @@ class ReplacementTrial:
         if may_release_first:  # the largest part has the fewest rooms to choose from
             new_indexes.sort(key=lambda index: -rows[index].wish.requirements.seats)
         waiting = [index for index in new_indexes if not self._reserve_if_free(index)]
-        if waiting and not (may_release_first and all(self.refusals[index].status == DENIED for index in waiting)):
+        # Releasing the old bookings can help only the parts that lack nothing but a free room.
+        lack_only_rooms = all(self.refusals[index].status == DENIED for index in waiting)
+        if waiting and not (may_release_first and lack_only_rooms):
             self._withdraw(new_indexes)
             return None
         attempts = {index: self._denied_attempt(index) for index in waiting}
-        for index in () if waiting else indexes:
-            rows[index] = rows[index]._replace(exceptions=self._copy_exceptions(index, indexes))
+        if not waiting:
+            for index in indexes:
+                rows[index] = rows[index]._replace(exceptions=self._copy_exceptions(index, indexes))
         for allocation in replaced:
             dry_run.release(allocation.transaction_id, allocation.faculty_id)
         if not all(map(self._reserve_if_free, waiting)):

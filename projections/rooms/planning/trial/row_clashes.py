@@ -36,7 +36,8 @@ def rows_with_clashes(
     state = dry_run.state
     sent = {}
     for index, row in rows.items():
-        if (row.former or not row.seq) and (outcome := dry_run.outcome(row.wish)):
+        is_changed_or_new = row.former or not row.seq
+        if is_changed_or_new and (outcome := dry_run.outcome(row.wish)):
             sent[row.wish.key] = index, outcome
     if not any(outcome.fit.instructors for _, outcome in sent.values()):
         return {}
@@ -101,7 +102,8 @@ def _missed_rooms(row: PreviewRow, term: Term) -> int:
     """Return all suitable rooms if a row is denied, or the room that it names if it cannot have that one."""
     request, catalog = row.wish, term.catalog
     is_denied = row.result.status == DENIED
-    is_displaced = request.keeps_room and not row.is_known and not row.former and row.planned != request.room
+    is_new = not row.is_known and not row.former
+    is_displaced = is_new and request.keeps_room and row.planned != request.room
     if not (is_denied or is_displaced or row.conflict == Conflict.ROOM_UNAVAILABLE):
         return 0
     rooms = suitable_rooms(
