@@ -103,7 +103,7 @@ class TermRequests:
     def is_split(self, row: ImportedRequest) -> bool:
         """Return whether a row's meetings were requested separately, as with `--apart`."""
         row = self.with_stored_dates(row)
-        requirements = row.fit or ANY
+        requirements = row.requirements
         hours = {
             candidate.original.hours
             for candidate in self._candidate_requests(row)
@@ -167,7 +167,7 @@ class TermRequests:
 
         Such a row is a finished part of a class, or states a meeting that was rescheduled by hand.
         """
-        requirements = row.fit or ANY
+        requirements = row.requirements
         if self.calendar is None or not requirements.hours:
             return None
         if any(each.result == DENIED and _has_same_times(row, each) for each in candidates):
@@ -202,7 +202,7 @@ class TermRequests:
 
     def _has_kept_dates(self, row: ImportedRequest, request: TermRequest) -> bool:
         """Return whether a request is for a row's hours, in weeks that the row's list has no column for."""
-        requirements, origin = row.fit or ANY, request.origin
+        requirements, origin = row.requirements, request.origin
         if origin is None or is_exam(origin) or requirements.weeks or row.has_stated_field("dates"):
             return False
         has_own_request = any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row))
@@ -213,7 +213,7 @@ class TermRequests:
 
         A row's own request, which has no room, no longer counts once a later one of its list has taken its place.
         """
-        requirements = row.fit or ANY
+        requirements = row.requirements
         has_own_request = any(
             candidate.section is None
             and _has_same_times(row, candidate)
@@ -225,7 +225,7 @@ class TermRequests:
 
 
 def _section_name_key(row: ImportedRequest) -> str:
-    return name_key(section_name(row.program, (row.fit or ANY).group))
+    return name_key(section_name(row.program, row.requirements.group))
 
 
 def _may_replace_request(later: TermRequest, earlier: TermRequest) -> bool:
@@ -238,7 +238,7 @@ def _was_imported_from_row(row: ImportedRequest, request: TermRequest) -> bool:
     """Return whether a request was last imported with a row's values, whatever was changed by hand since."""
     if request.origin is None or row.room_counts != request.counts:
         return False
-    values = Origin.of(row.fit or ANY)
+    values = Origin.of(row.requirements)
     is_same_demand = (values.seats, values.needs) == (request.origin.seats, request.origin.needs)
     return is_same_demand and _have_same_requested_times(values.times, request.origin.times)
 
@@ -251,18 +251,18 @@ def _has_same_named_room(row: ImportedRequest, request: TermRequest) -> bool:
 
 def _has_same_details(row: ImportedRequest, request: TermRequest) -> bool:
     """Tell parallel classes apart by their instructors, for a list whose rooms were not kept."""
-    requirements, origin = row.fit or ANY, request.origin
+    requirements, origin = row.requirements, request.origin
     if origin is None or not _was_imported_from_row(row, request):
         return False
     return Origin.of(requirements).details == origin.details and origin.has_accounts(requirements.accounts)
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
-    return (row.classrooms, row.labs) == request.counts and (row.fit or ANY).identity == request.current.identity
+    return (row.classrooms, row.labs) == request.counts and row.requirements.identity == request.current.identity
 
 
 def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
-    requirements = row.fit or ANY
+    requirements = row.requirements
     return (row.classrooms, row.labs) == request.counts and any(
         (requirements.seats, requirements.needs) == (version.seats, version.needs)
         and _have_same_requested_times(requirements, version)
@@ -271,7 +271,7 @@ def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
 
 
 def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
-    requirements = row.fit or ANY
+    requirements = row.requirements
     versions = request.current, request.original, request.origin.times if request.origin else ANY
     return bool(requirements.hours) and any(_have_same_requested_times(requirements, version) for version in versions)
 
@@ -287,7 +287,7 @@ def _have_same_requested_times(first: Requirements, other: Requirements) -> bool
 
 
 def _overlaps(row: ImportedRequest, request: TermRequest) -> bool:
-    requirements = row.fit or ANY
+    requirements = row.requirements
     return _is_same_activity(requirements, request.current) and hours_overlap(requirements.times, request.current.times)
 
 

@@ -10,12 +10,8 @@ from typing import NamedTuple
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.imported_request import ImportedRequest
-from projections.rooms.planning.matching.row_changes import (
-    FieldChange,
-)
-from projections.rooms.planning.term_bookings import (
-    TermBooking,
-)
+from projections.rooms.planning.matching.row_changes import FieldChange
+from projections.rooms.planning.term_bookings import TermBooking
 
 
 class Conflict(StrEnum):

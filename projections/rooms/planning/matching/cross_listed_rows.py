@@ -7,15 +7,12 @@ from collections.abc import Collection, Sequence
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.import_ids import derive_next_id
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.regrouping import Section, sections_of
-from projections.rooms.planning.matching.row_changes import (
-    ACCOUNTS,
-    DETAILS,
-)
-from projections.rooms.planning.matching.row_pairing import ListRow
+from projections.rooms.planning.matching.row_changes import ACCOUNTS, DETAILS
 from projections.rooms.planning.term_bookings import TermBooking
 
 
@@ -32,10 +29,10 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
         seats = min(sum(enrollments), SEATS_MAX)
     else:  # the sum was capped at the size of an earlier room, or an earlier release did not record its parts
         seats = max(old.seats, *(row.origin.seats for row in rows))
-    requirements, first = lead.request.fit or ANY, booking.request.fit or ANY
+    requirements, first = lead.request.requirements, booking.request.requirements
     is_first = lead.names[0] == booking.names[0]
-    accounts = {account for row in rows for account in (row.request.fit or ANY).accounts}
-    instructors, changes_accounts = [row.request.fit or ANY for row in rows], True
+    accounts = {account for row in rows for account in row.request.requirements.accounts}
+    instructors, changes_accounts = [row.request.requirements for row in rows], True
     if {name for row in rows if row.request.has_stated_field(ACCOUNTS) for name in row.names} != set(booking.names):
         # The class does not record which section gave each account, so a part of its sections can only add some.
         changes_accounts = not accounts.issubset(booking.outcome.fit.accounts)
@@ -43,7 +40,7 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
         instructors.append(booking.outcome.fit)
     requirements = with_instructors(requirements, combined_times(instructors), accounts)._replace(
         seats=seats,
-        needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in (row.request.fit or ANY).needs)))),
+        needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in row.request.requirements.needs)))),
         group=first.group,
         also=first.also,
         details=requirements.details if is_first else (),
@@ -84,7 +81,7 @@ def row_of_booking(booking: TermBooking, index: int) -> ListRow:
 
 def without_members(row: ListRow, members: Collection[Section], listed: Sequence[ListRow]) -> ListRow:
     """Return the row of a whole class without some of its members. `listed` are the rows of those that stay."""
-    request, origin, requirements = row.request, row.origin, row.request.fit or ANY
+    request, origin, requirements = row.request, row.origin, row.request.requirements
     sections = sections_of(row)
     positions = [position for position, section in enumerate(sections) if section not in members]
     names = tuple(row.names[position] for position in positions)
@@ -100,7 +97,7 @@ def without_members(row: ListRow, members: Collection[Section], listed: Sequence
         request = request._replace(
             transaction_id=derive_next_id(request.transaction_id), faculty_id=own.faculty_id, program=own.program
         )
-        requirements = requirements._replace(group=(own.fit or ANY).group, details=(own.fit or ANY).details)
+        requirements = requirements._replace(group=own.requirements.group, details=own.requirements.details)
         origin = origin._replace(name="", row_id="")
     request = request._replace(fit=requirements._replace(seats=seats, also=names[1:], name=origin.name))
     return ListRow(row.index, request, names, origin._replace(members=sizes if names[1:] else ()))

@@ -11,7 +11,6 @@ from collections.abc import Hashable, Iterable, Sequence
 
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.origin import stated_times
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 from projections.rooms.planning.matching.list_row import ListRow, room_kind
 from projections.rooms.planning.matching.meeting_edits import Meetings, booked_meetings, listed_meetings, with_meetings
@@ -97,7 +96,7 @@ class EndingClasses:
         if is_short_event(booking.origin.times):
             # A change in its last weeks leaves a class weekly, unless that made it begin later or end earlier.
             weeks = self._weeks(booked_meetings(booking.outcome.hours, self._calendar))
-            requested = self._weeks(booked_meetings((booking.request.fit or ANY).times, self._calendar))
+            requested = self._weeks(booked_meetings(booking.request.requirements.times, self._calendar))
             if len(weeks) <= EXAM_WEEKS_MAX or max(self._weeks(self._coming(booking))) < max(requested, default=0):
                 return 0
         return len(rows)
@@ -115,7 +114,7 @@ class EndingClasses:
         if any(_values(row) != _values(first) for row in others):
             return False
         try:
-            requirements = with_meetings(first.request.fit or ANY, self._coming(first, *others), self._calendar)
+            requirements = with_meetings(first.request.requirements, self._coming(first, *others), self._calendar)
         except InvalidDates:  # they overlap
             return False
         first.request = first.request._replace(fit=requirements)

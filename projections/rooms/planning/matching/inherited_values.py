@@ -7,13 +7,11 @@ from dataclasses import replace
 
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.origin import KEPT, Origin
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.regrouping import sections_of
-from projections.rooms.planning.matching.row_changes import (
-    DETAILS,
-)
-from projections.rooms.planning.matching.row_pairing import ListRow
+from projections.rooms.planning.matching.row_changes import DETAILS
 from projections.rooms.planning.matching.unstated_fields import kept_values, with_kept_meanings
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -22,7 +20,7 @@ def with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
     """Return a row with the values that its list does not state, and on which the bookings that it replaces agree."""
     first, *others = (kept_values(row, booking) for booking in bookings)
     values = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
-    listed, is_stated = row.request.fit or ANY, row.request.has_stated_field
+    listed, is_stated = row.request.requirements, row.request.has_stated_field
     if not is_stated("seats"):
         row = _with_kept_enrollments(row, bookings)
         values["seats"] = row.origin.seats
@@ -31,10 +29,10 @@ def with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
         details = {name: text for name, text in old.details if not is_stated(DETAILS + name)}
         values["details"] = tuple(sorted((details | dict(listed.details)).items()))
     counts = [values.pop(name, None) for name in ("classrooms", "labs")]
-    request = row.request._replace(fit=(row.request.fit or ANY)._replace(**values))
+    request = row.request._replace(fit=row.request.requirements._replace(**values))
     if None not in counts:
         request = request._replace(classrooms=counts[0], labs=counts[1])
-    new = Origin.of(request.fit or ANY)
+    new = Origin.of(request.requirements)
     origin = row.origin._replace(times=new.times, seats=new.seats, needs=new.needs, details=new.details)
     if not origin.has_kept_rooms and any(booking.origin.has_kept_rooms for booking in bookings):
         # Otherwise the next import would join the parts of a section that meets in several rooms.

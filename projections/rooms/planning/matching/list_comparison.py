@@ -22,16 +22,9 @@ from projections.rooms.planning.matching.ending_classes import EndingClasses
 from projections.rooms.planning.matching.list_coverage import ListCoverage
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits
 from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
-from projections.rooms.planning.matching.regrouping import (
-    Exchange,
-    Section,
-    find_edits,
-    sections_of,
-)
+from projections.rooms.planning.matching.regrouping import Exchange, Section, find_edits, sections_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
-from projections.rooms.planning.matching.row_changes import (
-    RowMerger,
-)
+from projections.rooms.planning.matching.row_changes import RowMerger
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_identity import RowIds
 from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
@@ -135,7 +128,7 @@ class ListComparison:
         for index, request in enumerate(requests):
             if index not in compared:
                 compared[index] = exported.get(index) or RowComparison(untimed_request(request, options.list_name))
-        if self._has_no_timed_rows and options.replaces is not False:
+        if self._has_no_timed_rows and options.changes_bookings:
             own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
             for row, booking in pair_reinterpreted_rows([each.request for each in compared.values()], own, state):
                 compared[row.index] = self._comparer.replace_untimed_row(row, booking)
@@ -165,7 +158,7 @@ class ListComparison:
         """Pair the last rows of weekly classes, and return `EndingClasses.joined`."""
         calendar = self._term.calendar
         options = self._options
-        if calendar is None or options.replaces is False or not date_scope(calendar, options.since).is_default:
+        if calendar is None or not options.changes_bookings or not date_scope(calendar, options.since).is_default:
             return {}
         classes = EndingClasses(calendar, options.since)
         classes.pair(
@@ -183,7 +176,7 @@ class ListComparison:
         self, rows: Sequence[ListRow], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]
     ) -> None:
         """Update the rows that would book a meeting which another booking of their section already has."""
-        if self._term.calendar is None or self._options.replaces is False:
+        if self._term.calendar is None or not self._options.changes_bookings:
             return
         unlisted = () if self._options.releases_missing else filter(self._pairing.is_from_this_list, unpaired)
         parts = EditedParts(self._term.calendar, self._options.since, rows, compared, unlisted)
@@ -205,7 +198,7 @@ class ListComparison:
         self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], compared: dict[int, RowComparison]
     ) -> dict[int, dict[Occurrence, int]]:
         """Update the rows that state moved meetings, and return `MovedMeetingMatcher.handovers`."""
-        if self._term.calendar is None or self._options.replaces is False:
+        if self._term.calendar is None or not self._options.changes_bookings:
             return {}
         released = self.missing if self._options.releases_missing else ()
         cancelled = self._context.history.cancelled_dates
@@ -227,7 +220,7 @@ class ListComparison:
         self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], first_index: int
     ) -> list[ListRow]:
         """Let a class without its missing members replace each booking. Return the rows of those that had none."""
-        if not (self.missing_members and self._options.releases_missing) or self._options.replaces is False:
+        if not (self.missing_members and self._options.releases_missing) or not self._options.changes_bookings:
             return []
         for row in rows:
             if row.booking in self.missing_members and row.classmates and row is row.classmates[0]:
@@ -268,7 +261,7 @@ class ListComparison:
     def _group_replacements(self, rows: Sequence[ListRow], compared: dict[int, RowComparison]) -> None:
         """Fill `exchanges`. If one row of a group has a conflict, the others get it too."""
         replaced = {}
-        for row in rows if self._options.replaces is not False else ():
+        for row in rows if self._options.changes_bookings else ():
             comparison = compared[row.index]
             if bookings := {*row.former, *comparison.former} - {comparison.booking}:
                 replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)

@@ -11,8 +11,8 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.changed_meanings import source_key
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.regrouping import Section, sections_of
-from projections.rooms.planning.matching.row_pairing import ListRow
 from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
 from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import TermBooking

@@ -12,7 +12,6 @@ from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on_date
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.series import occurrence_of
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
@@ -91,7 +90,7 @@ class MovedMeetingMatcher:
             return comparison._replace(request=request)
         others = self._meetings_of(row) - staying
         if others:
-            request = request._replace(fit=with_meetings(request.fit or ANY, others, self._calendar))
+            request = request._replace(fit=with_meetings(request.requirements, others, self._calendar))
             return comparison._replace(request=request)
         if comparison.former:  # a replacement needs its request
             return comparison
@@ -177,7 +176,7 @@ class MovedMeetingMatcher:
             differences.append(FieldChange(SEATS, seats, row.origin.seats))
         if row.origin.room not in ("", *rooms):
             differences.append(FieldChange(ROOM, rooms, (row.origin.room,)))
-        accounts = (row.request.fit or ANY).accounts
+        accounts = row.request.requirements.accounts
         if not set(accounts).issubset(booking.outcome.fit.accounts) and booking not in self._changing_rows:
             differences.append(FieldChange(ACCOUNTS, booking.outcome.fit.accounts, accounts))
         return differences

@@ -13,8 +13,9 @@ from projections.rooms.domain.meeting_times import Hours, hours_overlap, is_week
 from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
-from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements
+from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
     amend_to_meetings,
@@ -23,7 +24,6 @@ from projections.rooms.planning.matching.meeting_edits import (
     times_after,
 )
 from projections.rooms.planning.matching.row_instructors import RowInstructors
-from projections.rooms.planning.matching.row_pairing import ListRow
 from projections.rooms.planning.matching.unstated_fields import (
     is_exam_of_short_course,
     is_in_exam_list,
@@ -92,7 +92,7 @@ class RowMerger:
         """Return whether a booking, as it is now, serves a row without a change."""
         current = booking.outcome.fit
         fields = self._differing_fields(row, booking, Origin.of(current))
-        has_needs = set((row.request.fit or ANY).needs) <= set(current.needs) or self._are_rooms_suitable(row, booking)
+        has_needs = set(row.request.requirements.needs) <= set(current.needs) or self._are_rooms_suitable(row, booking)
         return has_needs and all(field in (NEEDS, ACCOUNTS) or field.startswith(DETAILS) for field in fields)
 
     def may_change(self, row: ListRow, booking: TermBooking) -> bool:
@@ -224,7 +224,7 @@ class RowMerger:
         if not (imported.has_accounts(fit.accounts) or imported.has_accounts(self.instructors.remaining(fit))):
             fields.add(ACCOUNTS)
         # Until features could be amended, an import recorded new ones only in the origin.
-        is_amended = booking.outcome.fit.needs != (booking.request.fit or ANY).needs
+        is_amended = booking.outcome.fit.needs != booking.request.requirements.needs
         if current.needs != imported.needs and (is_amended or is_requested_by_hand):
             fields.add(NEEDS)
         if booking.room_counts != booking.request.room_counts:
@@ -264,12 +264,12 @@ class RowMerger:
         return [field for field in fields if field in differing or field == FACULTY]
 
     def _changes_instructors(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
-        requirements = row.request.fit or ANY
+        requirements = row.request.requirements
         adds_periods = bool(requirements.assignments) and (HOURS in fields or DATES in fields)
         return adds_periods or self.instructors.differ(requirements, booking.outcome.fit)
 
     def _with_substitutes(self, row: ListRow, booking: TermBooking) -> Requirements:
-        return self.instructors.with_substitutes(row.request.fit or ANY, booking.outcome.fit, booking.origin)
+        return self.instructors.with_substitutes(row.request.requirements, booking.outcome.fit, booking.origin)
 
     def _current_rooms(self, booking: TermBooking) -> tuple[str, ...]:
         return booking.rooms(self._term, self._effective_from)
@@ -304,11 +304,11 @@ class RowMerger:
         """Return the row's features, unless the list has no such column or they were changed by hand."""
         is_imported = row.request.has_stated_field(NEEDS) and row.origin.needs == booking.origin.needs
         if NEEDS in fields or (is_imported and NEEDS not in self.corrected_fields(booking)):
-            return (row.request.fit or ANY).needs
+            return row.request.requirements.needs
         return booking.outcome.fit.needs
 
     def _are_rooms_suitable(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
-        requirements = row.request.fit or ANY
+        requirements = row.request.requirements
         suitable = rooms_suitable_for(
             self._term.catalog, Requirements(requirements.seats if has_grown else 0, requirements.needs)
         )
@@ -410,7 +410,7 @@ class RowMerger:
 
     def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
         """Return the requirements of a row's new request: its changed fields, and otherwise those of its booking."""
-        requirements, current = row.request.fit or ANY, booking.outcome.fit
+        requirements, current = row.request.requirements, booking.outcome.fit
         times = self.merged_times(row, self._regular_times(booking), fields, booking)
         details = dict(current.details) | dict(_row_details(row, fields))
         merged = times._replace(
@@ -432,7 +432,7 @@ class RowMerger:
         self, row: ListRow, booking: TermBooking, fields: Sequence[str], conflicts: Sequence[str] = ()
     ) -> Iterator[FieldChange]:
         """Yield the booking's and the row's value of each field."""
-        requirements, current = row.request.fit or ANY, booking.outcome.fit
+        requirements, current = row.request.requirements, booking.outcome.fit
         if SECTIONS in fields:
             yield FieldChange(SECTIONS, (booking.displayed_name, *booking.names[1:]), row.names, SECTIONS in conflicts)
         if FACULTY in fields:
@@ -494,6 +494,6 @@ def _is_series(times: Requirements) -> bool:
 
 def _row_details(row: ListRow, fields: Sequence[str]) -> Iterator[tuple[str, str]]:
     """Yield the row's text for each detail among `fields`, which is empty if the row has none."""
-    details = dict((row.request.fit or ANY).details)
+    details = dict(row.request.requirements.details)
     for name in sorted(field.removeprefix(DETAILS) for field in fields if field.startswith(DETAILS)):
         yield name, details.get(name, "")

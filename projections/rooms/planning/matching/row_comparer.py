@@ -13,7 +13,6 @@ from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.origin import MEANS_WEEKS, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requested_dates import has_past_meeting, is_single_date
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -21,9 +20,7 @@ from projections.rooms.planning.matching.comparison_results import Conflict, Row
 from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
 from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
-from projections.rooms.planning.matching.regrouping import (
-    is_part_of,
-)
+from projections.rooms.planning.matching.regrouping import is_part_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_changes import (
     ACCOUNTS,
@@ -43,9 +40,7 @@ from projections.rooms.planning.matching.row_changes import (
 from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing, room_kind
 from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
 from projections.rooms.planning.row_dates import is_over, is_short_event
-from projections.rooms.planning.term_bookings import (
-    TermBooking,
-)
+from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
 
@@ -104,7 +99,7 @@ class RowComparer:
 
     def _with_left_over(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Add the bookings that an interrupted import did not release after it had requested the row's rooms."""
-        if row.booking is None or comparison.conflict or self._options.replaces is False:
+        if row.booking is None or comparison.conflict or not self._options.changes_bookings:
             return comparison
         left_over = [self._replaceable[seq] for seq in row.booking.origin.replaces if seq in self._replaceable]
         if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
@@ -114,10 +109,10 @@ class RowComparer:
 
     def may_amend(self, booking: TermBooking) -> bool:
         allowed = self._context.faculty_ids
-        return self._options.replaces is not False and (allowed is None or booking.request.faculty_id in allowed)
+        return self._options.changes_bookings and (allowed is None or booking.request.faculty_id in allowed)
 
     def _compare(self, row: ListRow) -> RowComparison:
-        if self._options.replaces is False and (earlier_booking := _booking_from_older_release(row)):
+        if not self._options.changes_bookings and (earlier_booking := _booking_from_older_release(row)):
             return RowComparison(row.request, earlier_booking)
         if row.candidates:
             return self.report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
@@ -138,7 +133,7 @@ class RowComparer:
                 changes = list(self._merger.describe(row, booking, [DATES]))
                 return self.report_conflict(row, Conflict.MISREAD, [booking], changes)
             return self._compare_booked(row, booking)
-        if booking.is_imported and not booking.origin.list_name and self._options.replaces is not False:
+        if booking.is_imported and not booking.origin.list_name and self._options.changes_bookings:
             return self._adopt_booking(row, booking, [FieldChange(LIST, "", self._options.list_name)])
         return RowComparison(row.request, booking)
 
@@ -154,7 +149,7 @@ class RowComparer:
         # The request also succeeds the bookings that were released for an interrupted attempt.
         released = [seq for booking in replaced if booking.is_interrupted for seq in booking.origin.replaces]
         replaces = tuple(dict.fromkeys((*(booking.outcome.seq for booking in replaced), *released)))
-        requirements = row.request.fit or ANY
+        requirements = row.request.requirements
         origin = row.origin._replace(replaces=replaces)
         # A list without accounts removes none, but an ended booking's accounts do not pass to another instructor.
         sources = [each.outcome.fit for each in earlier if each.is_active or not _names_other_instructor(row, each)]
@@ -168,7 +163,7 @@ class RowComparer:
         self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
     ) -> RowComparison:
         """Leave the bookings alone. If the user chose to add changed rows, the row is a further request instead."""
-        if self._options.replaces is False:
+        if not self._options.changes_bookings:
             return RowComparison(self._new_request(row), former=bookings, changes=changes)
         return RowComparison(row.request, former=bookings, changes=changes, conflict=conflict)
 
@@ -218,7 +213,7 @@ class RowComparer:
             if self._may_take_exam_from_class_list(row, booking):
                 return self._adopt_booking(row, booking, [])
             return self._compare_unchanged(row, booking)
-        if self._options.replaces is False:
+        if not self._options.changes_bookings:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
         corrected = merger.corrected_fields(booking)
@@ -352,7 +347,7 @@ class RowComparer:
         is_dismissed = booking.outcome.seq in self._context.history.dismissed
         if is_dismissed and not fields:
             return RowComparison(row.request, booking)
-        if has_new_instructors and not fields and self._options.replaces is not False:
+        if has_new_instructors and not fields and self._options.changes_bookings:
             # A denied request cannot be amended, and its class still has meetings. The new one has the remaining ones.
             first_day = date_scope(self._term.calendar, self._options.since).first
             changes = list(self._merger.describe(row, booking, [ACCOUNTS]))
@@ -376,12 +371,12 @@ class RowComparer:
         if is_class_released or not added or not cancelled <= listed:
             return None
         request = self._new_request(row, [booking])
-        return request._replace(fit=with_meetings(request.fit or ANY, added, calendar))
+        return request._replace(fit=with_meetings(request.requirements, added, calendar))
 
     def _compare_misread_row(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row that an earlier release denied under another name, or took for a repetition of another row."""
         is_retried = self._options.again and not booking.outcome.released_seq
-        if not (is_retried or self.list_overrides_booking(row) or self._options.replaces is False):
+        if not (is_retried or self.list_overrides_booking(row) or not self._options.changes_bookings):
             return self.report_conflict(
                 row, Conflict.MISREAD, [booking], [FieldChange(SECTIONS, booking.names, row.names)]
             )
@@ -395,7 +390,7 @@ class RowComparer:
         active = [booking for booking in row.former if booking.is_active]
         released = [booking for booking in row.former if booking.is_released]
         changes = self._merger.describe_regrouping(row)
-        if self._options.replaces is False:
+        if not self._options.changes_bookings:
             return self.report_conflict(row, Conflict.MISREAD, active, changes)
         if len(released) == len(row.former) and is_part_of(row, released):
             return RowComparison(row.request, released[0])  # regrouping does not revive a class that was cancelled
@@ -413,7 +408,7 @@ class RowComparer:
 
     def _compare_cross_listed(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare the rows of some sections of a cross-listed class, as one row, with the class's booking."""
-        if row is not row.classmates[0] and self._options.replaces is not False:
+        if row is not row.classmates[0] and self._options.changes_bookings:
             return RowComparison(row.request, booking, same_as=row.classmates[0].index)
         whole = merge_cross_listed_rows(row.classmates, booking)
         if row.former:
@@ -427,7 +422,7 @@ class RowComparer:
             comparison = self._compare_with_ended_request(whole, booking)
         is_listed_whole = {name for classmate in row.classmates for name in classmate.names} == set(whole.names)
         fields = {change.field for change in comparison.changes}
-        if comparison.former and self._options.replaces is False:
+        if comparison.former and not self._options.changes_bookings:
             return self.report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
         if TIMES in fields and not is_listed_whole and not self.list_overrides_booking(row):
             return self.report_conflict(row, Conflict.SHARED, [booking], comparison.changes)
@@ -436,7 +431,7 @@ class RowComparer:
 
     def _without_past_changes(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """After the term's last day, leave every booking alone. Only rows that never met are requested."""
-        if not self._is_term_over or self._options.replaces is False:
+        if not self._is_term_over or not self._options.changes_bookings:
             return comparison
         if comparison.former:
             return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
@@ -455,17 +450,13 @@ class RowComparer:
         assert calendar is not None
         if comparison.former:  # a replacement, which `RowPreparer` limits to the remaining meetings
             has_met = any(has_past_meeting(booking.outcome.hours, calendar, today) for booking in comparison.former)
-            if (
-                has_met
-                and self._options.replaces is not False
-                and is_over(comparison.request.fit or ANY, calendar, today)
-            ):
+            if has_met and self._options.changes_bookings and is_over(comparison.request.requirements, calendar, today):
                 return self.report_conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
             return comparison
         if not (bookings := sections.bookings_of(row)):
             return comparison
         first_day = sections.first_free_day(bookings, today)
-        if not is_over(stated_times(comparison.request.fit or ANY), calendar, first_day):
+        if not is_over(stated_times(comparison.request.requirements), calendar, first_day):
             return comparison._replace(first_day=first_day)
         if self._is_term_over:
             return self.report_conflict(row, Conflict.TERM_OVER, ())
@@ -494,7 +485,7 @@ class RowComparer:
         if (
             not comparison.former
             or allowed is None
-            or self._options.replaces is False
+            or not self._options.changes_bookings
             or (comparison.conflict and not (comparison.amendment or comparison.room_amendment))
         ):
             return comparison

@@ -12,7 +12,6 @@ from projections.rooms.domain.meeting_times import ALL_WEEKS
 from projections.rooms.domain.name_matching import course_key, normalize_name
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import is_single_date
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import CALENDAR_DATES, ImportedRequest
 
 _LAST_NUMBER: Final = re.compile(r"(?<!\d)\d{1,9}$")
@@ -68,7 +67,7 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
     is_related = is_same_course or _is_typo(new.program, old.program) or _is_typo(row.names[0], booking.names[0])
     if has_stable_id:
         return is_related or has_same_hours
-    return (is_related and has_same_hours) or (is_same_course and (new.fit or ANY).group == (old.fit or ANY).group)
+    return (is_related and has_same_hours) or (is_same_course and new.requirements.group == old.requirements.group)
 
 
 def _is_typo(name: str, other: str) -> bool:
@@ -83,7 +82,7 @@ def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool
 
     An exam can have the hours and the id of its class, but it takes place neither in the first week nor weekly.
     """
-    if not (has_same_id or booking.origin.is_beside_classes) and is_single_date(booking.request.fit or ANY):
+    if not (has_same_id or booking.origin.is_beside_classes) and is_single_date(booking.request.requirements):
         return False  # it came from a list of exams, and never was a course
     if CALENDAR_DATES in (row.request.stated or ()) and is_single_date(row.origin.times):
         return False

@@ -12,7 +12,6 @@ from typing import Final, TypeAlias
 from projections.rooms.domain.meeting_times import hours_overlap, meetings
 from projections.rooms.domain.name_matching import course_key, name_key
 from projections.rooms.domain.origin import MEANS_WEEKS
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.matching.changed_meanings import (
     find_groups,
     find_reinterpreted_groups,
@@ -363,7 +362,7 @@ class RowPairing:
 
         def code_key(item: _Item) -> Hashable:
             request = item.request
-            return request.faculty_id, course_key(request.program), (request.fit or ANY).group, item.origin.times
+            return request.faculty_id, course_key(request.program), request.requirements.group, item.origin.times
 
         self._pair_unambiguous_matches(bookings, displayed_name_key, is_match)
         self._pair_unambiguous_matches(
@@ -432,7 +431,7 @@ class _Successors:
         for row in rows:
             for meeting in meetings(row.origin.times.hours):
                 for word in set(row.request.program.split()):
-                    self._rows[row.request.faculty_id, (row.request.fit or ANY).group, word, meeting].append(row)
+                    self._rows[row.request.faculty_id, row.request.requirements.group, word, meeting].append(row)
 
     def candidate_rows(self, booking: TermBooking) -> dict[Hashable, list[ListRow]]:
         """Return the possible rows for each of a request's meetings."""

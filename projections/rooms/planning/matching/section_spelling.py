@@ -11,7 +11,6 @@ from collections.abc import Sequence
 from typing import TypeAlias
 
 from projections.rooms.domain.name_matching import name_key, without_optional_zeros
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.term_bookings import TermBooking
@@ -58,4 +57,4 @@ def with_known_spellings(
 
 
 def _section_identity(request: ImportedRequest) -> _Name:
-    return request.faculty_id, request.program, (request.fit or ANY).group
+    return request.faculty_id, request.program, request.requirements.group

@@ -9,7 +9,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.changed_meanings import find_reinterpreted_groups, have_same_hours
 from projections.rooms.planning.matching.inherited_values import with_origin
-from projections.rooms.planning.matching.row_pairing import ListRow
+from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.term_bookings import TermBooking, used_keys
 from projections.rooms.state.write_model import WriteModel
 
@@ -21,14 +21,14 @@ def untimed_request(request: ImportedRequest, list_name: str) -> ImportedRequest
     """
     if request.fit is None and not list_name and not request.meanings:
         return request
-    requirements = request.fit or ANY
+    requirements = request.requirements
     origin = Origin.of(requirements)._replace(list_name=list_name, meanings=request.meanings, sources=request.sources)
     return with_origin(request, requirements, origin)
 
 
 def untimed_keys(requests: Sequence[ImportedRequest], state: WriteModel) -> set[tuple[int, str]]:
     """Return the keys of the finished requests that a list's rows without meeting times have made."""
-    untimed = (request for request in requests if not (request.fit or ANY).hours)
+    untimed = (request for request in requests if not request.requirements.hours)
     return {key for request in untimed for key in used_keys(state, *request.key)}
 
 
@@ -43,7 +43,7 @@ def pair_reinterpreted_rows(
     for index, request in enumerate(requests if by_key else ()):
         if not active_keys.isdisjoint(used_keys(state, *request.key)):
             continue
-        row = ListRow(index, request, request.names, Origin.from_stored((request.fit or ANY).origin) or Origin(ANY))
+        row = ListRow(index, request, request.names, Origin.from_stored(request.requirements.origin) or Origin(ANY))
         if keys := [key for former in request.former_keys for key in used_keys(state, *former) if key in by_key]:
             yield row, by_key.pop(keys[0])
         else:
