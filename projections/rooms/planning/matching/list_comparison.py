@@ -11,7 +11,6 @@ from projections.rooms.domain.date_scope import date_scope, is_term_over
 from projections.rooms.domain.origin import KEPT, NOT_KEPT, Origin
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.matching.comparison_results import Conflict as Conflict
@@ -19,10 +18,11 @@ from projections.rooms.planning.matching.comparison_results import RowComparison
 from projections.rooms.planning.matching.cross_listed_rows import row_of_booking, without_members
 from projections.rooms.planning.matching.edited_parts import EditedParts
 from projections.rooms.planning.matching.ending_classes import EndingClasses
+from projections.rooms.planning.matching.exchanges import ExchangeFinder
 from projections.rooms.planning.matching.list_coverage import ListCoverage
 from projections.rooms.planning.matching.meeting_edits import MeetingEdits
 from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
-from projections.rooms.planning.matching.regrouping import Exchange, Section, find_edits, sections_of
+from projections.rooms.planning.matching.regrouping import Exchange, Section, sections_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
 from projections.rooms.planning.matching.row_changes import RowMerger
 from projections.rooms.planning.matching.row_comparer import RowComparer
@@ -31,7 +31,7 @@ from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
 from projections.rooms.planning.matching.unstated_fields import is_exam
 from projections.rooms.planning.matching.untimed_rows import pair_reinterpreted_rows, untimed_keys, untimed_request
-from projections.rooms.planning.row_dates import is_over, is_short_event
+from projections.rooms.planning.row_dates import is_short_event
 from projections.rooms.planning.term_bookings import (
     Outcomes,
     SupersededAllocation,
@@ -70,89 +70,135 @@ class ListComparison:
         options: ImportOptions,
         context: ListContext,
     ) -> None:
+        self._state = state
+        self._term = term
+        self._outcomes = outcomes
         self._options = options
         self._context = context
-        self._term = term
         self._is_term_over = is_term_over(term.calendar, options.since)
-        replaces = bool(options.replaces)
-        self._merger = merger = RowMerger(
+        self._merger = RowMerger(
             term,
             options.since,
-            completes_details=replaces,
-            corrects_rounding=replaces and not options.by_faculty,
+            completes_details=bool(options.replaces),
+            corrects_rounding=bool(options.replaces) and not options.by_faculty,
             is_activated=state.directory.is_active,
         )
-        known = term_bookings(state, term, outcomes, requests, context.history._replace(withdrawn=()), options.since)
-        withdrawn = {each for each in known if not each.is_active and each.outcome.seq in context.history.withdrawn}
-        bookings = [booking for booking in known if booking not in withdrawn]
-        exported = _compare_exported_rows(requests, state, context.exported) if context.exported else {}
-        if context.exported:
-            bookings = [booking for booking in bookings if booking.request.key not in context.exported]
-        requests = with_known_spellings(requests, bookings, term.name)
-        rows = list(self._build_list_rows(requests, state.directory.format_level >= SIXTH_LEVEL))
-        self._has_no_timed_rows = bool(requests) and not rows
-        self._coverage = coverage = ListCoverage(requests, rows, context)
-        rows = [row for row in rows if row.index not in exported]
-        timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
-        self._has_weekly_rows = not all(is_short_event(row.origin.times) for row in rows)
-        joined = self._pair_ending_classes(rows, timed_bookings)
-        rows = [row for row in rows if row.index not in joined]
-        self._pairing = RowPairing(
-            rows,
-            timed_bookings,
-            options.list_name,
-            merger.is_unchanged,
-            merger.booking_matches_row,
-            self._may_change,
-            lambda section: options.releases_missing and coverage.covers_section(section),
-        )
-        for row in rows:
-            self._pairing.paired.update(filter(None, (row.booking, *row.former)))
-        self._pairing.run()
-        if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
-            self._pairing.pair_misread_exams()
-        unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
-        self.missing_members = dict(self._find_missing_members(unpaired))
-        self._comparer = comparer = RowComparer(
-            term, options, context, merger, self._pairing, rows, unpaired, withdrawn
-        )
-        self.settled_denials = comparer.settled_denials
-        remainders = self._remove_missing_members(rows, bookings, len(requests))
-        rows += remainders
-        compared = {row.index: comparer.compare(row) for row in rows}
-        if term.calendar is not None and options.since >= str(term.calendar.first):
-            released = released_bookings(state, term, outcomes, requests, context.history)
-            sections = ReleasedSections(released, term, context.history, RowIds(rows, released))
-            for row in rows:
-                compared[row.index] = self._comparer.without_repeated_past(row, compared[row.index], sections)
-        for index, request in enumerate(requests):
-            if index not in compared:
-                compared[index] = exported.get(index) or RowComparison(untimed_request(request, options.list_name))
-        if self._has_no_timed_rows and options.changes_bookings:
-            own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
-            for row, booking in pair_reinterpreted_rows([each.request for each in compared.values()], own, state):
-                compared[row.index] = self._comparer.replace_untimed_row(row, booking)
-                rows.append(row)
-        self._avoid_edited_parts(rows, unpaired, compared)
-        self.exchanges: list[Exchange] = []
-        self._group_replacements(rows, compared)
+        self.rows: list[RowComparison] = []
         self.missing: list[TermBooking] = []
         self.unlisted: list[TermBooking] = []
         self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
-        if unpaired:
-            self._classify_unpaired_bookings(unpaired, requests, state)
+        self.missing_members: dict[TermBooking, list[Section]] = {}
+        self.remainders: list[RowComparison] = []
+        self.exchanges: list[Exchange] = []
+        self.awaiting_rooms: dict[int, SupersededAllocation] = {}
+        self.settled_denials: dict[int, tuple[int, str]] = {}
+        self.origin_updates: dict[int, Amendment] = {}
+        self.handovers: dict[int, dict[Occurrence, int]] = {}
+        self.meeting_edits: dict[int, MeetingEdits] = {}
+        self._compare(requests)
+
+    def _compare(self, requests: Sequence[ImportedRequest]) -> None:
+        # Find each row's booking.
+        bookings, withdrawn = self._read_bookings(requests)
+        exported = _compare_exported_rows(requests, self._state, self._context.exported)
+        requests = with_known_spellings(requests, bookings, self._term.name)
+        timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
+        rows, joined = self._pair_rows(requests, timed_bookings, exported)
+        unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
+        self.missing_members = dict(self._find_missing_members(unpaired))
+
+        # Decide what to do for each row on its own.
+        self._comparer = RowComparer(
+            self._term, self._options, self._context, self._merger, self._pairing, rows, unpaired, withdrawn
+        )
+        remainders = self._remove_missing_members(rows, bookings, len(requests))
+        rows += remainders
+        compared = self._compare_timed_rows(rows, requests) | exported
+        rows += self._compare_untimed_rows(requests, unpaired, compared)
+        self.settled_denials = self._comparer.settled_denials
+
+        # Revise the decisions that depend on those of other rows.
+        self._avoid_edited_parts(rows, unpaired, compared)
+        self._group_replacements(rows, compared)
+        self._classify_unpaired_bookings(unpaired, requests)
         self.handovers = self._match_moved_meetings(rows, timed_bookings, compared)
         self.meeting_edits = dict(self._find_meeting_edits(rows, compared))
-        self.awaiting_rooms: dict[int, SupersededAllocation] = {}
-        self.origin_updates: dict[int, Amendment] = {}
-        # A sender who has only programs' keys can still send an unchanged list.
-        for row in rows if context.is_operator and not self._is_term_over else ():
+        for row in rows:
             if row.origin.rooms_kept and row.index < len(requests):
                 self._add_optional_changes(row, compared[row.index])
         for index, first in joined.items():
             compared[index] = RowComparison(requests[index], first.booking, same_as=first.index)
+
         self.rows = [compared[index] for index in range(len(requests))]
         self.remainders = [compared[row.index] for row in remainders]
+
+    def _read_bookings(self, requests: Sequence[ImportedRequest]) -> tuple[list[TermBooking], set[TermBooking]]:
+        """Return the bookings that a row may stand for, and those that an earlier import withdrew."""
+        history = self._context.history
+        known = term_bookings(
+            self._state, self._term, self._outcomes, requests, history._replace(withdrawn=()), self._options.since
+        )
+        withdrawn = {each for each in known if not each.is_active and each.outcome.seq in history.withdrawn}
+        bookings = [booking for booking in known if booking not in withdrawn]
+        if self._context.exported:
+            bookings = [booking for booking in bookings if booking.request.key not in self._context.exported]
+        return bookings, withdrawn
+
+    def _pair_rows(
+        self, requests: Sequence[ImportedRequest], bookings: Sequence[TermBooking], exported: Collection[int]
+    ) -> tuple[list[ListRow], dict[int, ListRow]]:
+        """Return the rows with meeting times, with their bookings, and `EndingClasses.joined`."""
+        options = self._options
+        rows = list(self._build_list_rows(requests))
+        self._has_no_timed_rows = bool(requests) and not rows
+        self._coverage = ListCoverage(requests, rows, self._context)
+        rows = [row for row in rows if row.index not in exported]
+        self._has_weekly_rows = not all(is_short_event(row.origin.times) for row in rows)
+        joined = self._pair_ending_classes(rows, bookings)
+        rows = [row for row in rows if row.index not in joined]
+        self._pairing = RowPairing(
+            rows,
+            bookings,
+            options.list_name,
+            is_unchanged=self._merger.is_unchanged,
+            has_values=self._merger.booking_matches_row,
+            may_change=self._may_change,
+            is_complete=lambda section: options.releases_missing and self._coverage.covers_section(section),
+        )
+        self._pairing.run()
+        # A weekly booking with an exam's hours could also be a class, so only a person may decide.
+        if options.replaces is None or options.adopts:
+            self._pairing.pair_misread_exams()
+        return rows, joined
+
+    def _compare_timed_rows(
+        self, rows: Sequence[ListRow], requests: Sequence[ImportedRequest]
+    ) -> dict[int, RowComparison]:
+        compared = {row.index: self._comparer.compare(row) for row in rows}
+        calendar = self._term.calendar
+        if calendar is None or self._options.since < str(calendar.first):
+            return compared
+        history = self._context.history
+        released = released_bookings(self._state, self._term, self._outcomes, requests, history)
+        sections = ReleasedSections(released, self._term, history, RowIds(rows, released))
+        return {row.index: self._comparer.without_repeated_past(row, compared[row.index], sections) for row in rows}
+
+    def _compare_untimed_rows(
+        self, requests: Sequence[ImportedRequest], unpaired: Sequence[TermBooking], compared: dict[int, RowComparison]
+    ) -> list[ListRow]:
+        """Add the rows without meeting times to `compared`. Return those that have a booking under another id."""
+        for index, request in enumerate(requests):
+            if index not in compared:
+                compared[index] = RowComparison(untimed_request(request, self._options.list_name))
+        if not (self._has_no_timed_rows and self._options.changes_bookings):
+            return []
+        own = [booking for booking in unpaired if booking.is_active and self._pairing.is_from_this_list(booking)]
+        untimed = [compared[index].request for index in range(len(requests))]
+        rows = []
+        for row, booking in pair_reinterpreted_rows(untimed, own, self._state):
+            compared[row.index] = self._comparer.replace_untimed_row(row, booking)
+            rows.append(row)
+        return rows
 
     def _pair_ending_classes(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> dict[int, ListRow]:
         """Pair the last rows of weekly classes, and return `EndingClasses.joined`."""
@@ -224,13 +270,13 @@ class ListComparison:
             return []
         for row in rows:
             if row.booking in self.missing_members and row.classmates and row is row.classmates[0]:
-                row.former, row.leaving = [row.booking], self.missing_members[row.booking]
+                row.former = [row.booking]
+                row.leaving = self.missing_members[row.booking]
         successors = {seq: booking for booking in bookings if booking.is_active for seq in booking.origin.replaces}
         remainders: list[ListRow] = []
         for booking, members in self.missing_members.items():
-            if booking in self._pairing.paired or not (
-                self._context.follows_steps and self._comparer.may_amend(booking)
-            ):
+            may_replace = self._context.follows_steps and self._comparer.may_amend(booking)
+            if booking in self._pairing.paired or not may_replace:
                 continue
             index = first_index + len(remainders)
             row = replace(without_members(row_of_booking(booking, index), members, ()), former=[booking])
@@ -240,7 +286,8 @@ class ListComparison:
                 remainders.append(row)
         return remainders
 
-    def _build_list_rows(self, requests: Sequence[ImportedRequest], records_kept_rooms: bool) -> Iterator[ListRow]:
+    def _build_list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
+        records_kept_rooms = self._state.directory.format_level >= SIXTH_LEVEL
         has_classes = any(request.fit and request.fit.hours and not is_short_event(request.fit) for request in requests)
         for index, request in enumerate(requests):
             if (requirements := request.fit) is not None and requirements.hours:
@@ -260,52 +307,17 @@ class ListComparison:
 
     def _group_replacements(self, rows: Sequence[ListRow], compared: dict[int, RowComparison]) -> None:
         """Fill `exchanges`. If one row of a group has a conflict, the others get it too."""
-        replaced = {}
-        for row in rows if self._options.changes_bookings else ():
-            comparison = compared[row.index]
-            if bookings := {*row.former, *comparison.former} - {comparison.booking}:
-                replaced[row] = sorted(bookings, key=lambda booking: booking.outcome.seq)
-        running_sections = self._running_sections(rows) if replaced else set()
-        for group in connected_groups(replaced):
-            bookings_in_force = list({each: None for row in group for each in replaced[row] if each.is_active})
-            is_corrected = any(map(self._merger.corrected_fields, bookings_in_force))
-            is_edited, loses_edits = find_edits(group, bookings_in_force, self._term, self._options.since)
-            # A part that is over needs no request, and must not stop the others.
-            past = [row for row in group if compared[row.index].conflict == Conflict.TERM_OVER]
-            going_on = {booking for row in group if row not in past for booking in replaced[row]}
-            if all(row.names in running_sections for row in past):  # nor is it a conflict if its booking is over too
-                going_on.update(each for each in bookings_in_force if not self._merger.has_coming_meetings(each))
-            for row in past if going_on.issuperset(bookings_in_force) else ():
-                compared[row.index] = RowComparison(row.request, replaced[row][0])
-            conflict = next(filter(None, (compared[row.index].conflict for row in group)), None)
-            is_protected = any(row.former for row in group) and not any(
-                map(self._comparer.list_overrides_booking, group)
-            )
-            if is_protected and (is_corrected or loses_edits):
-                conflict = conflict or Conflict.CORRECTED
-            if conflict is None:
-                self.exchanges.append(Exchange(sorted(row.index for row in group), is_edited or is_corrected))
-                continue
-            for row in group:
-                comparison = compared[row.index]
-                if comparison.booking is not None:
-                    compared[row.index] = comparison._replace(former=[*{comparison.booking} & {*comparison.former}])
-                elif comparison.conflict is None:
-                    compared[row.index] = self._comparer.report_conflict(
-                        row, conflict, replaced[row], comparison.changes
-                    )
-
-    def _running_sections(self, rows: Sequence[ListRow]) -> set[tuple[str, ...]]:
-        """Return the names of the rows that have coming meetings, if the term is running."""
-        calendar = self._term.calendar
-        today = date_scope(calendar, self._options.since).first
-        if calendar is None or today is None:
-            return set()
-        return {row.names for row in rows if not is_over(row.origin.times, calendar, today)}
+        if self._options.changes_bookings:
+            finder = ExchangeFinder(self._term, self._options.since, self._merger, self._comparer, compared)
+            self.exchanges = finder.find(rows)
 
     def _add_optional_changes(self, row: ListRow, comparison: RowComparison) -> None:
         """Add a row to `awaiting_rooms` or `origin_updates`, if it belongs there."""
-        booking, room = comparison.booking, row.origin.room
+        # A sender who has only programs' keys can still send an unchanged list.
+        if not self._context.is_operator or self._is_term_over:
+            return
+        booking = comparison.booking
+        room = row.origin.room
         if booking is None or comparison.room_amendment or comparison.same_as is not None:
             return
         if row.is_unpaired and not comparison.amendment:  # it only states a moved meeting of the booking
@@ -327,14 +339,14 @@ class ListComparison:
         if origin != old and not comparison.amendment:
             self.origin_updates[row.index] = Amendment(*booking.request.key, origin=origin.to_stored())
 
-    def _classify_unpaired_bookings(
-        self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], state: WriteModel
-    ) -> None:
+    def _classify_unpaired_bookings(self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest]) -> None:
         """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
-        sent_keys = untimed_keys(requests, state)
+        if not bookings:
+            return
+        sent_keys = untimed_keys(requests, self._state)
         listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
-            if booking in self._pairing.paired or not self._coverage.includes_booking(booking):
+            if booking in self._comparer.claimed or not self._coverage.includes_booking(booking):
                 continue
             has_all_members = self._coverage.includes_all_members(booking)
             if keys := self._coverage.unclear_keys(booking):
@@ -360,11 +372,9 @@ class ListComparison:
 
     def _may_be_missing(self, booking: TermBooking) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
-        outcome, open_denials, releasable = (
-            booking.outcome,
-            self._context.history.open_denials,
-            self._context.releasable,
-        )
+        outcome = booking.outcome
+        open_denials = self._context.history.open_denials
+        releasable = self._context.releasable
         # An export cannot list a class without a room.
         is_denial = booking.has_origin and outcome.ending == DENIED and self._context.exported is None
         is_open = booking.is_active or (is_denial and (open_denials is None or outcome.seq in open_denials))
@@ -378,9 +388,11 @@ class ListComparison:
 
 
 def _compare_exported_rows(
-    requests: Sequence[ImportedRequest], state: WriteModel, keys: Collection[tuple[int, str]]
+    requests: Sequence[ImportedRequest], state: WriteModel, keys: Collection[tuple[int, str]] | None
 ) -> dict[int, RowComparison]:
     """Pair the unchanged rows of an export with their bookings, including those that `term_bookings` omits."""
+    if not keys:
+        return {}
     compared = {}
     for index, request in enumerate(requests):
         outcome = state.find_outcome(request.faculty_id, request_id_of(request.transaction_id))

@@ -48,7 +48,10 @@ _INSTRUCTOR: Final = DETAILS + "instructor"
 
 
 class RowComparer:
-    """Compare the rows of a finished `pairing`. `withdrawn` are the bookings whose rows left the list earlier."""
+    """Compare the rows of a finished `pairing`. `withdrawn` are the bookings whose rows left the list earlier.
+
+    `claimed` gets the `unpaired` bookings that a row takes over or releases after all, and which are thus not missing.
+    """
 
     def __init__(
         self,
@@ -73,6 +76,7 @@ class RowComparer:
         self._index_bookings_outside_list(unpaired)
         replaceable = chain(unpaired, *(row.former for row in rows))
         self._replaceable = {booking.outcome.seq: booking for booking in replaceable if booking.is_active}
+        self.claimed: set[TermBooking] = set()
         self.settled_denials: dict[int, tuple[int, str]] = {}
 
     def compare(self, row: ListRow) -> RowComparison:
@@ -91,7 +95,7 @@ class RowComparer:
         comparison = RowComparison(self._new_request(row, [booking]), former=[booking], changes=changes)
         if not changes and not comparison.request.meanings and row.names == booking.names:
             comparison = RowComparison(row.request, booking)  # the list only lacks the meaning's column
-        self._pairing.paired.add(booking)
+        self.claimed.add(booking)
         return self._if_allowed(row, comparison)
 
     def _if_allowed(self, row: ListRow, comparison: RowComparison) -> RowComparison:
@@ -104,7 +108,7 @@ class RowComparer:
         left_over = [self._replaceable[seq] for seq in row.booking.origin.replaces if seq in self._replaceable]
         if not left_over or not (row.booking.is_active or row.booking.is_interrupted):
             return comparison
-        self._pairing.paired.update(left_over)
+        self.claimed.update(left_over)
         return comparison._replace(former=[*comparison.former, *left_over])
 
     def may_amend(self, booking: TermBooking) -> bool:
@@ -183,7 +187,7 @@ class RowComparer:
 
     def _manual_bookings_of(self, row: ListRow) -> list[TermBooking]:
         bookings = (self._manual_bookings.get((row.request.faculty_id, name), ()) for name in row.names)
-        unpaired = (booking for group in bookings for booking in group if booking not in self._pairing.paired)
+        unpaired = (booking for group in bookings for booking in group if booking not in self.claimed)
         return list(dict.fromkeys(unpaired))
 
     def _compare_new_row(self, row: ListRow) -> RowComparison:
@@ -198,7 +202,7 @@ class RowComparer:
         changes = list(self._merger.describe(row, booking, fields))
         if not self._may_adopt_booking(row) or overlapping[1:] or booking.names != row.names:
             return self.report_conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
-        self._pairing.paired.add(booking)
+        self.claimed.add(booking)
         return self._change_booking(row, booking, fields, fields, changes)
 
     def _adopt_booking(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
