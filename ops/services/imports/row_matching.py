@@ -89,9 +89,10 @@ class TermRequests:
     @property
     def has_names_across_faculties(self) -> bool:
         """Whether two faculties have a section of the same name."""
-        return any(
-            len({request.faculty_id for request in requests}) > 1 for requests in self._requests_by_name.values()
-        )
+        for requests in self._requests_by_name.values():
+            if len({request.faculty_id for request in requests}) > 1:
+                return True
+        return False
 
     def with_stored_dates(self, row: ImportedRequest) -> ImportedRequest:
         """Return a row with its dates in the form in which they are stored, as if it were for the whole term."""

@@ -68,10 +68,13 @@ def find_groups(
             bookings_by_source[key].append(booking)
     group_of: dict[TermBooking, tuple[list[_Row], list[TermBooking]]] = {}
     for row in rows:
-        group_rows, group_bookings = group = [row], list[TermBooking]()
+        group_rows = [row]
+        group_bookings: list[TermBooking] = []
+        group = group_rows, group_bookings
         for key in keys_of(row):
             for booking in bookings_by_source.get(key, ()):
                 if group_of.get(booking) is not group and are_related(row, booking):
+                    # The row connects the booking's group, if it has one, with its own.
                     earlier_rows, earlier_bookings = group_of.get(booking, ([], [booking]))
                     group_rows[:0] = earlier_rows
                     group_bookings += earlier_bookings

@@ -30,9 +30,11 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
     else:  # the sum was capped at the size of an earlier room, or an earlier release did not record its parts
         seats = max(old.seats, *(row.origin.seats for row in rows))
     requirements, first = lead.request.requirements, booking.request.requirements
+    # A class has the title and other details of its first member, so no other member changes them.
     is_first = lead.names[0] == booking.names[0]
     accounts = {account for row in rows for account in row.request.requirements.accounts}
-    instructors, changes_accounts = [row.request.requirements for row in rows], True
+    instructors = [row.request.requirements for row in rows]
+    changes_accounts = True
     if {name for row in rows if row.request.has_stated_field(ACCOUNTS) for name in row.names} != set(booking.names):
         # The class does not record which section gave each account, so a part of its sections can only add some.
         changes_accounts = not accounts.issubset(booking.outcome.fit.accounts)
@@ -81,7 +83,9 @@ def row_of_booking(booking: TermBooking, index: int) -> ListRow:
 
 def without_members(row: ListRow, members: Collection[Section], listed: Sequence[ListRow]) -> ListRow:
     """Return the row of a whole class without some of its members. `listed` are the rows of those that stay."""
-    request, origin, requirements = row.request, row.origin, row.request.requirements
+    request = row.request
+    origin = row.origin
+    requirements = request.requirements
     sections = sections_of(row)
     positions = [position for position, section in enumerate(sections) if section not in members]
     names = tuple(row.names[position] for position in positions)

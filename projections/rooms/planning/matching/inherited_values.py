@@ -18,9 +18,12 @@ from projections.rooms.planning.term_bookings import TermBooking
 
 def with_kept_values(row: ListRow, bookings: Sequence[TermBooking]) -> ListRow:
     """Return a row with the values that its list does not state, and on which the bookings that it replaces agree."""
-    first, *others = (kept_values(row, booking) for booking in bookings)
-    values = {name: value for name, value in first.items() if all(other.get(name) == value for other in others)}
-    listed, is_stated = row.request.requirements, row.request.has_stated_field
+    values = kept_values(row, bookings[0])
+    for booking in bookings[1:]:
+        other = kept_values(row, booking)
+        values = {name: value for name, value in values.items() if other.get(name) == value}
+    listed = row.request.requirements
+    is_stated = row.request.has_stated_field
     if not is_stated("seats"):
         row = _with_kept_enrollments(row, bookings)
         values["seats"] = row.origin.seats
@@ -50,6 +53,7 @@ def _with_kept_enrollments(row: ListRow, bookings: Sequence[TermBooking]) -> Lis
         own_sizes = [seats for _, seats in booking.origin.members] or [booking.outcome.fit.seats]
         sizes.update(zip(booking.names, own_sizes, strict=False))
     members = tuple((faculty_id, sizes.get(name, 0)) for faculty_id, name in sections_of(row))
+    # A class with the same members keeps its size, which may differ from their sum after an edit by hand.
     totals = [
         booking.outcome.fit.seats
         for booking in bookings

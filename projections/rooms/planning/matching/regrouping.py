@@ -16,7 +16,7 @@ This module decides what replaces what. `replacements` finds the rooms (rules 4 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple, TypeAlias
 
@@ -78,7 +78,11 @@ class Regrouping:
         self.absent_members: dict[TermBooking, list[Section]] = {}
 
     def run(self, rows: Sequence[ListRow], bookings: Sequence[TermBooking]) -> None:
-        """Match the rows. One that has a `booking` keeps it, unless they exchange meetings with others."""
+        """Match the rows. One that has a `booking` keeps it, unless they exchange meetings with others.
+
+        A row is linked with each booking from which it gets meetings. Its partner is the one that it could amend.
+        Shared meetings are the best evidence, so rows at entirely new times get only the bookings that remain.
+        """
         self._identify_sections(rows, bookings)
         groups = defaultdict[Section, tuple[list[ListRow], list[TermBooking]]](lambda: ([], []))
         for row in rows:
@@ -116,22 +120,25 @@ class Regrouping:
             for position, section in enumerate(sections_of(booking)):
                 # Older releases did not record the faculties of further members.
                 is_unrecorded = position > 0 and not booking.origin.members
+                # A section of a faculty that has no rows here may still be in that faculty's own list.
                 if section in self._listed or not (is_unrecorded or section[0] in self._faculty_ids):
                     continue
-                for row in by_name[section[1]]:
-                    is_other = row.names[0] == booking.names[0] and self._ids.are_different_sections(row, booking)
-                    if position > 0 or (_meetings(row).overlaps(_meetings(booking)) and not is_other):
-                        successors[section].add(self._sections[row][row.names.index(section[1])])
-                same_id = by_id.get(booking.origin.row_id, []) if position == 0 else []
-                # An id that several sections share identifies none.
-                if len({name for _, (_, name) in same_id}) == 1:
-                    for row, renamed in same_id:
-                        if _meetings(row).overlaps(_meetings(booking)) or is_renamed(row, booking, has_stable_id=True):
-                            successors[section].add(renamed)
+                successors[section].update(self._transferred_sections(booking, position, by_name[section[1]]))
+                if position == 0:  # a class records only its first member's id
+                    successors[section].update(_renamed_sections(booking, by_id.get(booking.origin.row_id, [])))
         new_names = {section: min(found) for section, found in successors.items() if len(found) == 1}
         for booking in bookings:
             self._sections[booking] = [new_names.get(section, section) for section in sections_of(booking)]
         self._sections |= {row.booking: self._sections[row] for row in rows if row.booking}
+
+    def _transferred_sections(self, booking: TermBooking, position: int, rows: Iterable[ListRow]) -> Iterator[Section]:
+        """Yield the sections of these rows that have one of a booking's names, in another faculty."""
+        name = booking.names[position]
+        for row in rows:
+            # Two faculties can each have a `Statistics 01`, so the name of a class is not enough.
+            is_other = row.names[0] == booking.names[0] and self._ids.are_different_sections(row, booking)
+            if position > 0 or (_meetings(row).overlaps(_meetings(booking)) and not is_other):
+                yield self._sections[row][row.names.index(name)]
 
     def _stable_ids(self, row: ListRow) -> list[tuple[Section, str]]:
         """Return a row's sections with their stable ids. An id that its members share counts for the first."""
@@ -168,7 +175,7 @@ class Regrouping:
                 if not (is_part and short.is_beside_classes) or is_single_date(short.times):
                     continue
             elif not (booking.is_active or booking.has_origin):
-                continue
+                continue  # an older release did not record whether it had replaced this request
             gained = self._meetings_without_partner(row)
             lost = self._meetings_without_partner(booking)
             if gained.overlaps(lost) and _is_same_kind(row, booking):
@@ -184,6 +191,7 @@ class Regrouping:
             return not pair[0].candidates and all(section not in self._linked[item] for item in pair)
 
         pairs = [pair for pair in filter(is_open, pairs) if _may_have_moved(*pair) and self._may_change(*pair)]
+        # If Monday's and Tuesday's rows both move, an id or a room may show which is which. A last pair needs no clue.
         for clue in (_have_same_id, _have_same_room, is_open):
             matches = [pair for pair in pairs if is_open(pair) and clue(pair)]
             counts = Counter[_Item](item for pair in matches for item in pair)
@@ -206,17 +214,23 @@ class Regrouping:
             if not booking.is_released:
                 self.absent_members[booking] = [each for each in self._sections[booking] if each not in present]
                 absent_sections += self.absent_members[booking]
-        first, booking = rows[0], bookings[0]
+        first = rows[0]
+        booking = bookings[0]
         may_amend = len(bookings) == 1 and not is_unclear and not self._continued[booking.outcome.seq]
         if may_amend and len(rows) == 1 and self._sections[first] == self._sections[booking]:
+            # The usual case: one row has changed, say its hours.
             first.booking = booking
         elif may_amend and _are_one_class(rows, booking):
+            # The class `Art 01` + `Law 01` is listed member by member, or only `Art 01` is.
             for row in rows:
-                row.booking, row.classmates = booking, rows
+                row.booking = booking
+                row.classmates = rows
         elif is_unclear or not all(map(self._is_complete, absent_sections)):
+            # Replacing that class would leave `Law 01` without a room, although another list may have it.
             for row in rows:
                 row.candidates = [*row.candidates, *self._links[row]]
         else:
+            # Bookings are divided or combined: `Mo We 8-10` now has another room on Wednesdays.
             for row in rows:
                 row.former = sorted(self._links[row], key=lambda each: each.outcome.seq)
 
@@ -232,16 +246,16 @@ def find_edits(rows: Sequence[ListRow], bookings: Sequence[TermBooking], term: T
     has_cancelled = has_moved = has_other_room = False
     for booking in bookings:
         current = booking.outcome.fit
+        # It has more rooms than it needs at once if only some of its meetings were moved.
         has_other_room |= booking.is_moved_by_hand and len(booking.rooms(term, since)) > sum(booking.room_counts)
         if is_booked_by_date(current):
             if edits := MeetingEdits.between(booking.origin.times, current, term.calendar, since):
                 has_cancelled |= bool(edits.removed)
                 has_moved |= bool(edits.added)
-        elif (
-            booking.outcome.now is not None
-            and current.hours
-            and (calendar := week_numbering_calendar(current, term.calendar))
-        ):
+        elif booking.outcome.now is not None and current.hours:
+            calendar = week_numbering_calendar(current, term.calendar)
+            if calendar is None:
+                continue
             has_cancelled |= any(str(each.day) >= since for each in Series.of(current, calendar).cancelled_meetings)
             has_moved |= any(day >= since for day, _, _ in {*current.dates} - {*stated_times(current).dates})
     is_edited = has_cancelled or has_moved or has_other_room
@@ -257,10 +271,22 @@ def is_part_of(row: ListRow, bookings: Sequence[TermBooking]) -> bool:
     return names.issuperset(row.names) and not _meetings(row) - union(map(_meetings, bookings))
 
 
+def _renamed_sections(booking: TermBooking, same_id: Sequence[tuple[ListRow, Section]]) -> Iterator[Section]:
+    """Yield the new name of a booking's first section, from the rows that have its id."""
+    if len({name for _, (_, name) in same_id}) != 1:  # an id that several sections share identifies none
+        return
+    for row, section in same_id:
+        if _meetings(row).overlaps(_meetings(booking)) or is_renamed(row, booking, has_stable_id=True):
+            yield section
+
+
 def _are_one_class(rows: Sequence[ListRow], booking: TermBooking) -> bool:
     """Return whether the rows are members of a cross-listed class that are still taught together."""
-    first, names = rows[0], [name for row in rows for name in row.names]
-    if len(names) > len({*names} & {*booking.names}) or (rows[1:] and first.request.has_stated_field("cross_listing")):
+    first = rows[0]
+    names = [name for row in rows for name in row.names]
+    if len(names) > len({*names} & {*booking.names}):  # a section is new to the class, or has two rows
+        return False
+    if rows[1:] and first.request.has_stated_field("cross_listing"):  # the list could have combined them, and did not
         return False
     is_alike = all(row.origin.times == first.origin.times and room_kind(row) == room_kind(first) for row in rows)
     return is_alike and len({row.request.room for row in rows} - {""}) <= 1
@@ -271,6 +297,7 @@ def _meetings(item: _Item) -> Times:
 
 
 def _similarity(pair: _Pair) -> tuple[int, ...]:
+    """Return a sort key with the strongest evidence first."""
     row, booking = pair
     new, old = row.origin, booking.origin
     return (

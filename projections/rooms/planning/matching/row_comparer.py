@@ -16,9 +16,11 @@ from projections.rooms.domain.requested_dates import has_past_meeting, is_single
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.matching.changed_meanings import have_same_hours
 from projections.rooms.planning.matching.comparison_results import Conflict, RowComparison
 from projections.rooms.planning.matching.cross_listed_rows import merge_cross_listed_rows, without_members
 from projections.rooms.planning.matching.inherited_values import with_kept_values, with_origin
+from projections.rooms.planning.matching.list_row import ListRow, is_same_activity, room_kind
 from projections.rooms.planning.matching.meeting_edits import listed_meetings, with_meetings
 from projections.rooms.planning.matching.regrouping import is_part_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
@@ -37,7 +39,7 @@ from projections.rooms.planning.matching.row_changes import (
     FieldChange,
     RowMerger,
 )
-from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing, room_kind
+from projections.rooms.planning.matching.row_pairing import RowPairing
 from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
 from projections.rooms.planning.row_dates import is_over, is_short_event
 from projections.rooms.planning.term_bookings import TermBooking
@@ -80,7 +82,9 @@ class RowComparer:
         self.settled_denials: dict[int, tuple[int, str]] = {}
 
     def compare(self, row: ListRow) -> RowComparison:
-        return self._if_allowed(row, self._with_left_over(row, self._compare(row)))
+        comparison = self._compare(row)
+        comparison = self._with_left_over(row, comparison)
+        return self._if_allowed(row, comparison)
 
     def _index_bookings_outside_list(self, unpaired: Sequence[TermBooking]) -> None:
         """Index by faculty and name the active bookings that were made by hand or by other lists."""
@@ -122,21 +126,21 @@ class RowComparer:
             return self.report_conflict(row, Conflict.AMBIGUOUS, row.candidates)
         if row.former and not row.classmates:
             return self._compare_regrouped_row(row)
-        if (booking := row.booking) is None:
-            return (
-                self._compare_new_row(row) if row.misread_as is None else self._compare_misread_row(row, row.misread_as)
-            )
+        booking = row.booking
+        if booking is None:
+            if row.misread_as is not None:
+                return self._compare_misread_row(row, row.misread_as)
+            return self._compare_new_row(row)
         if row.classmates:
             return self._compare_cross_listed(row, booking)
         if not booking.is_active:
             return self._compare_with_ended_request(row, booking)
         if self._pairing.is_from_this_list(booking):
-            is_misread = not booking.has_origin and is_short_event(row.origin.times) and not booking.origin.times.weeks
-            is_misread = is_misread and MEANS_WEEKS not in row.origin.meanings
-            if is_misread and not booking.outcome.fit.weeks and not self._may_adopt_booking(row):
+            if _is_exam_booked_weekly(row, booking) and not self._may_adopt_booking(row):
                 changes = list(self._merger.describe(row, booking, [DATES]))
                 return self.report_conflict(row, Conflict.MISREAD, [booking], changes)
             return self._compare_booked(row, booking)
+        # The row equals a booking from outside its list. A list that gets a name keeps what it booked without one.
         if booking.is_imported and not booking.origin.list_name and self._options.changes_bookings:
             return self._adopt_booking(row, booking, [FieldChange(LIST, "", self._options.list_name)])
         return RowComparison(row.request, booking)
@@ -177,13 +181,14 @@ class RowComparer:
     def _overlapping_bookings(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
         """A section's lab is another class than its lecture, unless they have the same hours."""
         meetings = self._merger.meetings
-        return [
-            booking
-            for booking in bookings
-            if is_short_event(booking.origin.times) == is_short_event(row.origin.times)
-            and (room_kind(booking) == room_kind(row) or booking.origin.times.hours == row.origin.times.hours)
-            and meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))
-        ]
+        overlapping = []
+        for booking in bookings:
+            is_same_kind = room_kind(booking) == room_kind(row) or have_same_hours(row, booking)
+            if not (is_same_kind and is_same_activity(row, booking)):
+                continue
+            if meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking)):
+                overlapping.append(booking)
+        return overlapping
 
     def _manual_bookings_of(self, row: ListRow) -> list[TermBooking]:
         bookings = (self._manual_bookings.get((row.request.faculty_id, name), ()) for name in row.names)
@@ -211,6 +216,12 @@ class RowComparer:
         return RowComparison(row.request, booking, self._merger.amendment(row, booking, (), origin), [booking], changes)
 
     def _compare_booked(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Merge a row with its active booking, field by field.
+
+        Suppose that the list changes the enrollment, the hours and the room: these are its `fields`. The booking
+        already got that enrollment by hand, so only the other two are `pending`. It also got a third room by hand, so
+        the room is among the `conflicts`. The hours are `applied`, and they and the enrollment count as `imported`.
+        """
         merger = self._merger
         fields = merger.changed_fields(row, booking)
         if not fields:
@@ -220,8 +231,34 @@ class RowComparer:
         if not self._options.changes_bookings:
             return self._compare_without_replacing(row, booking, fields)
         pending = merger.pending_fields(row, booking, fields)
+        corrected = self._protected_fields(row, booking, pending)
+        conflicts = [] if self.list_overrides_booking(row) else [field for field in pending if field in corrected]
+        conflict = Conflict.CORRECTED
+        if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_old_accounts(row, booking):
+            conflict = conflict if conflicts else Conflict.ACCOUNTS_UNKNOWN
+            conflicts.append(_INSTRUCTOR)
+        changes = list(merger.describe(row, booking, pending, conflicts))
+        leaves_unlisted_faculty = FACULTY in fields and booking.request.faculty_id not in self._pairing.faculty_ids
+        if leaves_unlisted_faculty and not self._may_adopt_booking(row):
+            return self.report_conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
+        has_new_times = HOURS in pending or DATES in pending
+        if has_new_times and not self._may_adopt_booking(row) and self._overlapping_manual_bookings(row):
+            return self.report_conflict(row, Conflict.HAND_BOOKING, [booking], changes)
+        applied = [field for field in pending if field not in conflicts]
+        # An amendment can apply a part of a row, but a replacement must wait until the conflict is settled.
+        if merger.needs_new_request(row, booking, applied) and conflicts:
+            return self.report_conflict(row, conflict, [booking], changes)
+        imported = [field for field in fields if field not in conflicts]
+        if not imported:
+            return self.report_conflict(row, conflict, [booking], changes)
+        comparison = self._change_booking(row, booking, imported, applied, changes)
+        return comparison._replace(conflict=conflict) if conflicts else comparison
+
+    def _protected_fields(self, row: ListRow, booking: TermBooking, pending: Sequence[str]) -> set[str]:
+        """Return the fields that a row may not change, because of edits by hand."""
+        merger = self._merger
         corrected = merger.corrected_fields(booking)
-        if merger.meeting_edits(booking, row):
+        if merger.meeting_edits(booking, row):  # single cancelled or moved meetings merge with any new times
             corrected -= {HOURS, DATES}
         # A short course or a list of dates gets its dates and hours together.
         if HOURS in corrected and (is_short_event(row.origin.times) or row.origin.times.dates):
@@ -230,29 +267,7 @@ class RowComparer:
             corrected.discard(ACCOUNTS)
         if corrected.intersection(pending, (ACCOUNTS, _INSTRUCTOR)):  # a name and its account change together
             corrected.update((ACCOUNTS, _INSTRUCTOR))
-        conflicts = [] if self.list_overrides_booking(row) else [field for field in pending if field in corrected]
-        conflict = Conflict.CORRECTED
-        if _INSTRUCTOR in pending and ACCOUNTS not in corrected and _keeps_former_accounts(row, booking):
-            conflict = conflict if conflicts else Conflict.ACCOUNTS_UNKNOWN
-            conflicts.append(_INSTRUCTOR)
-        changes = list(merger.describe(row, booking, pending, conflicts))
-        if (
-            FACULTY in fields
-            and booking.request.faculty_id not in self._pairing.faculty_ids
-            and not self._may_adopt_booking(row)
-        ):
-            return self.report_conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
-        has_new_times = HOURS in pending or DATES in pending
-        if has_new_times and not self._may_adopt_booking(row) and self._overlapping_manual_bookings(row):
-            return self.report_conflict(row, Conflict.HAND_BOOKING, [booking], changes)
-        applied = [field for field in pending if field not in conflicts]
-        if merger.needs_new_request(row, booking, applied) and conflicts:
-            return self.report_conflict(row, conflict, [booking], changes)
-        imported = [field for field in fields if field not in conflicts]
-        if not imported:
-            return self.report_conflict(row, conflict, [booking], changes)
-        comparison = self._change_booking(row, booking, imported, applied, changes)
-        return comparison._replace(conflict=conflict) if conflicts else comparison
+        return corrected
 
     def _may_take_exam_from_class_list(self, row: ListRow, booking: TermBooking) -> bool:
         """Return whether an exam has moved to a list of its own. Its old list would otherwise report it as missing."""
@@ -271,7 +286,8 @@ class RowComparer:
         )
 
     def _compare_unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
-        merger, corrections = self._merger, []
+        merger = self._merger
+        corrections = []
         if corrected := merger.corrected_fields(booking):
             corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
         postponed = merger.postponed_fields(row, booking)
@@ -294,13 +310,9 @@ class RowComparer:
             amendment = merger.amendment(row, booking, applied, origin)
             plain_amendment = amendment._replace(origin=None)
             is_older_import = booking.is_imported and not booking.has_origin and imported == applied
-            if (
-                is_older_import
-                and not origin.meanings
-                and NEEDS not in applied
-                and len(plain_amendment) < len(amendment)
-                and plain_amendment.values
-            ):
+            needs_origin = origin.meanings or NEEDS in applied
+            fits_older_message = len(plain_amendment) < len(amendment) and plain_amendment.values
+            if is_older_import and fits_older_message and not needs_origin:
                 amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
             return RowComparison(row.request, booking, amendment, [booking], changes)
         request = row.request._replace(is_spread=booking.request.is_spread)
@@ -337,14 +349,14 @@ class RowComparer:
         fields = [field for field in fields if field not in (ROOM, ACCOUNTS) and not field.startswith(DETAILS)]
         has_new_times = HOURS in fields or DATES in fields
         changes = list(self._merger.describe(row, booking, fields))
-        if booking.outcome.ending == CONFIRMED:
+        if booking.outcome.ending == CONFIRMED:  # and then released by hand
             if not has_new_times:  # a new enrollment does not revive a class that was cancelled
                 return RowComparison(row.request, booking)
             if self._options.replaces is None and not self.list_overrides_booking(row):
                 if request := self._request_for_added_dates(row, booking):
                     return RowComparison(request, changes=changes)
                 return self.report_conflict(row, Conflict.RELEASED, [booking], changes)
-        elif self._overlapping_manual_bookings(row):
+        elif self._overlapping_manual_bookings(row):  # the row was denied, and someone then booked its class by hand
             if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
                 self.settled_denials[row.index] = booking.request.key
             return self._compare_new_row(row)
@@ -399,6 +411,7 @@ class RowComparer:
         if len(released) == len(row.former) and is_part_of(row, released):
             return RowComparison(row.request, released[0])  # regrouping does not revive a class that was cancelled
         if not self.list_overrides_booking(row):
+            # Without an origin, it is unknown whether the list has changed or is only read differently now.
             if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in active):
                 return self.report_conflict(row, Conflict.MISREAD, active, changes)
             if released:
@@ -486,12 +499,9 @@ class RowComparer:
     def _check_permission(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's booking for its row, if the sender may not make it."""
         allowed = self._context.faculty_ids
-        if (
-            not comparison.former
-            or allowed is None
-            or not self._options.changes_bookings
-            or (comparison.conflict and not (comparison.amendment or comparison.room_amendment))
-        ):
+        if allowed is None or not comparison.former or not self._options.changes_bookings:
+            return comparison
+        if comparison.conflict and not (comparison.amendment or comparison.room_amendment):  # it changes nothing
             return comparison
         if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
             return comparison
@@ -512,11 +522,18 @@ def _booking_from_older_release(row: ListRow) -> TermBooking | None:
     return None
 
 
+def _is_exam_booked_weekly(row: ListRow, booking: TermBooking) -> bool:
+    """Return whether an earlier release may have ignored an exam's date, and booked its hours for the whole term."""
+    if booking.has_origin or booking.origin.times.weeks or booking.outcome.fit.weeks:
+        return False
+    return is_short_event(row.origin.times) and MEANS_WEEKS not in row.origin.meanings
+
+
 def _names_other_instructor(row: ListRow, booking: TermBooking) -> bool:
     return len({text for name, text in (*row.origin.details, *booking.origin.details) if name == "instructor"}) > 1
 
 
-def _keeps_former_accounts(row: ListRow, booking: TermBooking) -> bool:
+def _keeps_old_accounts(row: ListRow, booking: TermBooking) -> bool:
     """Return whether an import gave a booking an instructor and accounts, and its row has no readable accounts."""
     had_both = bool(booking.origin.accounts) and "instructor" in dict(booking.outcome.fit.details)
     return had_both and not row.request.has_stated_field(ACCOUNTS)

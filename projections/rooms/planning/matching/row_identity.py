@@ -42,6 +42,7 @@ class RowIds:
         self._have_ids_shifted = False
         for row in rows:
             own_ids = ids_by_section.get((row.names, row.origin.times.hours))
+            # A section has the id that another one had, as happens after a line is inserted into a numbered list.
             if own_ids and row.origin.row_id in known_ids and row.origin.row_id not in own_ids:
                 self._have_ids_shifted = True
 
@@ -67,6 +68,7 @@ def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
     is_related = is_same_course or _is_typo(new.program, old.program) or _is_typo(row.names[0], booking.names[0])
     if has_stable_id:
         return is_related or has_same_hours
+    # Row 7 is often another section after an edit, so a row number needs two clues.
     return (is_related and has_same_hours) or (is_same_course and new.requirements.group == old.requirements.group)
 
 
@@ -89,9 +91,11 @@ def has_become_exam_or_course(row: Listed, booking: Listed, *, has_same_id: bool
     weeks = (item.origin.times.weeks or ALL_WEEKS for item in (row, booking))
     short, long = sorted(weeks, key=int.bit_count)
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
+    # Weeks are bit masks: `x & -x` is the first week, and `x >> 1` has each week one earlier.
     has_same_start = short & -short == long & -long
     has_consecutive_weeks = bool(short & (short >> 1))
     if has_same_id and has_consecutive_weeks:
         is_beside_classes = row.origin.is_beside_classes or booking.origin.is_beside_classes
         return has_same_hours or has_same_start or is_beside_classes
-    return has_same_hours and (has_same_start or 2 * (short & long).bit_count() >= (short | long).bit_count())
+    shares_half_of_weeks = 2 * (short & long).bit_count() >= (short | long).bit_count()
+    return has_same_hours and (has_same_start or shares_half_of_weeks)

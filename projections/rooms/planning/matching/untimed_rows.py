@@ -44,7 +44,7 @@ def pair_reinterpreted_rows(
         if not active_keys.isdisjoint(used_keys(state, *request.key)):
             continue
         row = ListRow(index, request, request.names, Origin.from_stored(request.requirements.origin) or Origin(ANY))
-        if keys := [key for former in request.former_keys for key in used_keys(state, *former) if key in by_key]:
+        if keys := [key for old in request.former_keys for key in used_keys(state, *old) if key in by_key]:
             yield row, by_key.pop(keys[0])
         else:
             other_rows.append(row)
