@@ -19,7 +19,6 @@ from ops.services.imports.room_history import is_by_import, read_room_sources
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -53,8 +52,8 @@ def term_details(
             configured_calendars(config).get(term),
             configured_catalog(config),
             time_zone=configured_zone(),
-            stores_accounts=format_level >= POSITIONS_LEVEL,
-            stores_assignments=format_level >= SETTINGS_LEVEL,
+            stores_accounts=allows_accounts,
+            stores_assignments=allows_assignments,
             account_domains=university_domains(config),
         )
     cross_listed = set[str]()
@@ -92,8 +91,8 @@ def term_details(
     parts = {section: list(starmap(_booked_part, pairs)) for section, pairs in origins.items() if len(pairs) > 1}
     calendar = history.terms[term].calendar_at(history.seq)
     catalog = history.terms[term].catalog
-    stores_accounts = history.directory.format_level >= POSITIONS_LEVEL
-    stores_assignments = history.directory.format_level >= SETTINGS_LEVEL
+    stores_accounts = history.directory.allows_accounts
+    stores_assignments = history.directory.allows_assignments
     return TermDetails(
         calendar,
         catalog,
