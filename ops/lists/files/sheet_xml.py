@@ -162,7 +162,8 @@ def _unevaluated_formulas(archive: ZipFile, file: str) -> Iterator[Place]:
                 for cell in element:
                     address = _CELL.fullmatch(cell.get("r", ""))
                     is_text = cell.get("t") == "str"  # an empty string is a valid result
-                    if address and cell.find("{*}f") is not None and not is_text and not cell.findtext("{*}v"):
+                    is_unevaluated = cell.find("{*}f") is not None and not is_text and not cell.findtext("{*}v")
+                    if address and is_unevaluated:
                         yield int(address[2]) - 1, column_index(address[1])
                 element.clear()
 

@@ -280,7 +280,8 @@ def _decode(data: bytes) -> tuple[str, int | None]:
     try:
         return decode_text(data), None
     except UnicodeDecodeError as error:
-        line, text = error_line_number(error), decode_windows_1252(data)
+        line = error_line_number(error)
+    text = decode_windows_1252(data)
     if text is None:
         raise InvalidImportFile(Diagnostic("code_page", (), (line,)))
     return text, line
@@ -355,10 +356,17 @@ def _unescape(cell: str) -> str:
     return without_invisible(cell)
 
 
+def _stored_text(cell: str | Sequence[str]) -> str:
+    if isinstance(cell, str):
+        return cell
+    text, tag, *_ = cell
+    return "" if tag == "error" else text
+
+
 def _table_of_stored_values(rows: Sequence[SheetRow], sheet: str) -> Table:
     table_rows = []
     for line, cells, *_ in rows:
-        texts = [cell if isinstance(cell, str) else "" if cell[1] == "error" else cell[0] for cell in cells]
+        texts = map(_stored_text, cells)
         tags = {column: cell[1] for column, cell in enumerate(cells) if not isinstance(cell, str)}
         marks = {column: tag for column, tag in tags.items() if tag not in (NUMBER, "error")}
         table_rows.append(Row(line, list(map(without_invisible, texts)), marks))

@@ -105,13 +105,13 @@ def _nonempty_rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
 
     A sheet that is too long is cut off, but remains long enough to be refused.
     """
-    rows = [
-        [
+    rows = []
+    for row, values in enumerate(sheet.to_python(skip_empty_area=False)):
+        cells = [
             value if type(value) is str else _convert_cell(value, details.formats.get((row, column)))
             for column, value in enumerate(values)
         ]
-        for row, values in enumerate(sheet.to_python(skip_empty_area=False))
-    ]
+        rows.append(cells)
     failed_cells = {cell_position: ["", "formula"] for cell_position in details.unevaluated_cells}
     failed_cells |= {place: [text, "error"] for place, text in details.errors.items()}
     for (row, column), cell in failed_cells.items():

@@ -68,6 +68,8 @@ def edit_xlsx(data: bytes, sheets: Mapping[str, SheetCells]) -> bytes:
 
 
 def _edit_sheet(xml: str, cells: SheetCells) -> str:
+    first = min(cells)
+    last = max(column for row in cells.values() for column in row)
     number = 0
 
     def edit(row: re.Match[str]) -> str:
@@ -79,7 +81,6 @@ def _edit_sheet(xml: str, cells: SheetCells) -> str:
         content = _edit_row(content, prefix, number, cells[number], is_first=number == first)
         return f"<{prefix}row{_SPANS.sub('', attributes)}>{content}</{prefix}row>"
 
-    first, last = min(cells), max(column for row in cells.values() for column in row)
     xml = _DIMENSION.sub(lambda old: old[1] + _column_letters(max(last, column_index(old[2]))), xml, count=1)
     return _ROW.sub(edit, _fit_column_widths(_widen_filter_range(xml, cells), cells))
 

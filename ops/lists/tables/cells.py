@@ -100,4 +100,5 @@ def _is_month(word: str, text: str) -> bool:
 
 def split_labels(text: str) -> list[str]:
     """Split a cell into labels (room features such as `projector`) at commas, semicolons, `|` and line breaks."""
-    return [label for part in _LABEL_SEPARATORS.split(text) if (label := " ".join(clean_text(part).split()))]
+    labels = [" ".join(clean_text(part).split()) for part in _LABEL_SEPARATORS.split(text)]
+    return [label for label in labels if label]

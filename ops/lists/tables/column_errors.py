@@ -45,7 +45,8 @@ def add_column_table(
     error: InvalidImportFile, source: DecodedFile, sheet: Table, table: DetectedTable, needed_roles: Sequence[str]
 ) -> None:
     """Add to an error how the columns of a sheet were read as `table`, and which of `needed_roles` none has."""
-    code, columns = error.diagnostic.code, []
+    code = error.diagnostic.code
+    columns = []
     for index, column in enumerate(summarize_columns(with_meanings(table, ()), ())):
         # Without a choice, the same reading would be refused again.
         is_unconfirmed = code == "no_header" and column.role != IGNORED
@@ -55,4 +56,5 @@ def add_column_table(
         )
         columns.append(column._replace(needs_choice=is_unconfirmed or is_blamed))
     error.table = ColumnTable.of(columns, source, [sheet.sheet] if sheet.sheet else ())
-    error.missing_roles = [role for role in needed_roles if all(column.role != role for column in columns)]
+    present_roles = {column.role for column in columns}
+    error.missing_roles = [role for role in needed_roles if role not in present_roles]

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Sequence
-from itertools import pairwise, zip_longest
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import filterfalse, pairwise, zip_longest
 from operator import itemgetter
 from typing import Final, NamedTuple, TypeVar
 
 from es.name_validation import clean_text
 from ops.lists.files.tables import Row, Table
 from ops.lists.files.workbook import HEADER_ROWS_MAX
-from ops.lists.tables.cells import value_key, word_set, words_in
+from ops.lists.tables.cells import is_placeholder, value_key, word_set, words_in
 
 IGNORED: Final = "-"
 ROOM, TYPE, BUILDING, SEATS, LABELS, FACULTY = "room", "type", "building", "seats", "labels", "faculty"
@@ -144,6 +144,21 @@ def cell_at(row: Row, index: int) -> str:
     return text if text.isprintable() else " ".join(text.split())
 
 
+def cells_at(row: Row, indexes: Iterable[int]) -> list[str]:
+    """Return a row's cells in some columns."""
+    return [cell_at(row, index) for index in indexes]
+
+
+def column_cells(rows: Iterable[Row], index: int) -> Iterator[str]:
+    """Yield each row's cell in a column."""
+    return (cell_at(row, index) for row in rows)
+
+
+def stated_cells(rows: Iterable[Row], index: int) -> Iterator[str]:
+    """Yield a column's cells, except for empty ones and placeholders such as `N/A`."""
+    return filterfalse(is_placeholder, column_cells(rows, index))
+
+
 def collapse_whitespace(cell: str) -> str:
     text = cell.strip()
     return text if text.isprintable() else " ".join(text.split())
@@ -265,10 +280,11 @@ def has_row_numbers(rows: Sequence[Row], index: int, instead: Sequence[int]) -> 
     """
     codes = [_CODE.fullmatch(cell_at(row, index)) for row in rows]
     counted = [(code[1], int(code[2])) for code in codes if code is not None]
-    prefixes, numbers = {prefix for prefix, _ in counted}, [number for _, number in counted]
+    prefixes = {prefix for prefix, _ in counted}
+    numbers = [number for _, number in counted]
     if len(counted) < len(rows) or len(prefixes) != 1 or numbers[0] > 1:
         return False
-    if prefixes != {""} and len({tuple(cell_at(row, other) for other in instead) for row in rows}) < len(rows):
+    if prefixes != {""} and len({tuple(cells_at(row, instead)) for row in rows}) < len(rows):
         return False
     return all(number < next_number for number, next_number in pairwise(numbers))
 

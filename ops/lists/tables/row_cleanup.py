@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from ops.lists.files.tables import Row
 from ops.lists.tables.cells import parse_whole_number, word_set, words_in
-from ops.lists.tables.columns import DAYS, FACULTY, FROM, HOURS, LABELS, SEATS, UNTIL, Column, cell_at
+from ops.lists.tables.columns import DAYS, FACULTY, FROM, HOURS, LABELS, SEATS, UNTIL, Column, cell_at, column_cells
 
 _ZERO_DECIMAL: Final = re.compile(r"\d+\.0")
 _THOUSANDS: Final = re.compile(r"[1-9]\d?([,.' \u2019])\d{3}")
@@ -37,22 +37,29 @@ def with_normalized_numbers(rows: Sequence[Row], columns: Sequence[Column]) -> S
 def strip_zero_decimals(rows: Sequence[Row]) -> Sequence[Row]:
     """Strip `.0` from integer columns: some programs write `101.0` if any cell of the column is empty."""
     width = max((len(row.cells) for row in rows), default=0)
-    float_columns = {
-        index
-        for index in range(width)
-        if all(_ZERO_DECIMAL.fullmatch(cell) for row in rows if (cell := cell_at(row, index)))
-        and any(cell_at(row, index) for row in rows)
-    }
-    return (
-        [
-            row._replace(
-                cells=[cell.strip()[:-2] if index in float_columns else cell for index, cell in enumerate(row.cells)]
-            )
-            for row in rows
-        ]
-        if float_columns
-        else rows
-    )
+    float_columns = {index for index in range(width) if _has_only_zero_decimals(rows, index)}
+    if not float_columns:
+        return rows
+    stripped_rows = []
+    for row in rows:
+        cells = [cell.strip()[:-2] if index in float_columns else cell for index, cell in enumerate(row.cells)]
+        stripped_rows.append(row._replace(cells=cells))
+    return stripped_rows
+
+
+def _has_only_zero_decimals(rows: Sequence[Row], index: int) -> bool:
+    if not any(column_cells(rows, index)):
+        return False
+    return all(_ZERO_DECIMAL.fullmatch(cell) for cell in column_cells(rows, index) if cell)
+
+
+def with_replaced_cells(rows: Sequence[Row], index: int, replacements: Mapping[str, str]) -> list[Row]:
+    """Return the rows with some texts of a column replaced."""
+    new_rows = []
+    for row in rows:
+        text = replacements.get(cell_at(row, index))
+        new_rows.append(row if text is None else with_cell(row, index, text))
+    return new_rows
 
 
 def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row]:
@@ -60,16 +67,14 @@ def _strip_thousands_separators(rows: Sequence[Row], index: int) -> Sequence[Row
 
     It does if it has other decimals, or only numbers such as `5.000` and `40.000`.
     """
-    cells = {cell for row in rows if index not in row.displayed_texts and (cell := cell_at(row, index))[:1].isdigit()}
+    texts = {cell_at(row, index) for row in rows if index not in row.displayed_texts}
+    cells = {text for text in texts if text[:1].isdigit()}
     grouped = set(filter(_THOUSANDS.fullmatch, cells))
     has_decimals = any(_DECIMAL.fullmatch(cell) and parse_whole_number(cell) is None for cell in cells - grouped)
     is_padded = all(cell.endswith((".000", ",000")) for cell in cells) and cells != {"1,000"}
     if not grouped or has_decimals or is_padded:
         return rows
-    return [
-        with_cell(row, index, re.sub(r"\D", "", cell)) if (cell := cell_at(row, index)) in grouped else row
-        for row in rows
-    ]
+    return with_replaced_cells(rows, index, {cell: re.sub(r"\D", "", cell) for cell in grouped})
 
 
 def _with_displayed_text(row: Row, columns: Sequence[Column]) -> Row:

@@ -43,7 +43,9 @@ from ops.lists.tables.columns import (
     ColumnVocabulary,
     HeaderRow,
     cell_at,
+    cells_at,
     collapse_whitespace,
+    column_cells,
     column_with_role,
     field_for_title,
     find_fallback_header,
@@ -69,7 +71,8 @@ def find_title_row(rows: Sequence[Row], columns: Sequence[Column], vocabulary: C
     """
     number = find_first_multi_cell_row(rows)
     key = next((index for index, column in enumerate(columns) if column.field == vocabulary.key), 0)
-    titles = {index: cell for index in range(len(rows[number].cells)) if (cell := cell_at(rows[number], index))}
+    first_cells = cells_at(rows[number], range(len(rows[number].cells)))
+    titles = {index: cell for index, cell in enumerate(first_cells) if cell}
     cells_below = {index: _filled_cells(rows[number + 1 :], index) for index in titles}
     if _has_digit(titles.get(key, "")) or any(_is_data(title, cells_below[index]) for index, title in titles.items()):
         return None
@@ -86,7 +89,7 @@ def find_first_multi_cell_row(rows: Sequence[Row]) -> int:
 
 
 def _filled_cells(rows: Sequence[Row], index: int) -> Sequence[str]:
-    return [cell for row in rows if (cell := cell_at(row, index))]
+    return [cell for cell in column_cells(rows, index) if cell]
 
 
 def _has_digit(text: str) -> bool:
@@ -330,7 +333,8 @@ def find_table(
             detected_tables.append(_read_table(table, vocabulary, column_names, roles))
         except InvalidImportFile as error:
             if other_sheets or len(tables) > 1:
-                error.diagnostic, error.sheets = error.diagnostic._replace(sheet=table.sheet), other_sheets
+                error.diagnostic = error.diagnostic._replace(sheet=table.sheet)
+                error.sheets = other_sheets
             raise
     detected = detected_tables[0] if len(tables) == 1 else _join_sheets(tables, detected_tables)
     check_row_limit(detected.rows)
@@ -370,35 +374,31 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
     The order and language of known titles may differ, and one sheet may have additional known columns. Unknown titles
     must match: a timetable that has columns for room and capacity is not a list of rooms.
     """
-    headers = [
-        header for table in (first_table, second_table) if (header := find_header_row(table, vocabulary)) is not None
-    ]
-    if not headers:
-        first, second = (
-            [*filter(None, map(normalize_name, table.rows[find_first_multi_cell_row(table.rows)].cells))]
-            for table in (first_table, second_table)
-        )
-        return first == second
-    if len(headers) == 1:
+    first = find_header_row(first_table, vocabulary)
+    second = find_header_row(second_table, vocabulary)
+    if first is None and second is None:
+        return _first_row_texts(first_table) == _first_row_texts(second_table)
+    if first is None or second is None:
         return False
-    header_fields = [{column.field for column in header.columns} - {IGNORED} for header in headers]
-    unknown = [
-        {
-            normalize_name(title)
-            for title, field, _ in header.columns
-            if field == IGNORED and not field_for_title(title, vocabulary)
-        }
-        - {""}
-        for header in headers
-    ]
-    smaller_set, larger_set = sorted(header_fields, key=len)
+    if _unknown_titles(first.columns, vocabulary) != _unknown_titles(second.columns, vocabulary):
+        return False
+    first_fields = {column.field for column in first.columns} - {IGNORED}
+    second_fields = {column.field for column in second.columns} - {IGNORED}
+    if first_fields == second_fields:
+        return True
+    smaller_set, larger_set = sorted((first_fields, second_fields), key=len)
     has_same_times = bool(smaller_set & {HOURS, FROM, DAYS}) == bool(larger_set & {HOURS, FROM, DAYS})
-    return (
-        smaller_set <= larger_set
-        and (vocabulary.key in smaller_set or smaller_set == larger_set)
-        and has_same_times
-        and unknown[0] == unknown[1]
-    )
+    return smaller_set <= larger_set and vocabulary.key in smaller_set and has_same_times
+
+
+def _first_row_texts(table: Table) -> list[str]:
+    row = table.rows[find_first_multi_cell_row(table.rows)]
+    return [text for text in map(normalize_name, row.cells) if text]
+
+
+def _unknown_titles(columns: Sequence[Column], vocabulary: ColumnVocabulary) -> set[str]:
+    ignored_titles = [column.title for column in columns if column.field == IGNORED]
+    return {normalize_name(title) for title in ignored_titles if not field_for_title(title, vocabulary)} - {""}
 
 
 def _find_sheet(name: str, source: DecodedFile) -> Table:
@@ -487,10 +487,11 @@ def read_columns(
         ranks = {key: rank for rank, key in enumerate(roles)}
         order = sorted(range(len(names)), key=lambda index: ranks.get(value_key(names[index]), len(ranks)))
         if order != sorted(order):
-            columns, names = [columns[index] for index in order], [names[index] for index in order]
+            columns = [columns[index] for index in order]
+            names = [names[index] for index in order]
             old_indexes = dict(enumerate(order))
             rows = [row.with_moved_cells(old_indexes, len(order)) for row in rows]
-    fixed = {index: role for index, name in enumerate(names) if (role := roles.get(value_key(name)))}
+    fixed = {index: roles[key] for index, key in enumerate(map(value_key, names)) if roles.get(key)}
     chosen = {}
     taken_fields = set()
     # A role that only one column can have passes from a suggested column to a chosen one.
