@@ -10,7 +10,7 @@ from typing import Final
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import DATES, GROUP, PROGRAM, SECTIONS
 from ops.lists.tables.cells import is_placeholder
-from ops.lists.tables.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, field_for_title
+from ops.lists.tables.columns import FROM, HOURS, UNTIL, cache_by_cells, cell_at, cells_at, field_for_title
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_parser import DateParser, is_open_range, split_date_and_time, split_date_range
 from ops.lists.times.weekdays import TimeParseError
@@ -34,7 +34,7 @@ class RowDates:
         self._time_columns = [
             index
             for index in table.column_indexes(HOURS, FROM, UNTIL)
-            if any(split_date_and_time(cell)[1] for cell in table.distinct_cells(index))
+            if any(map(_has_date_and_time, table.distinct_cells(index)))
         ]
         self.indexes = [*self._date_columns, *self._time_columns]
         self.cells = cache_by_cells(self.indexes, self._date_cells)
@@ -45,9 +45,8 @@ class RowDates:
             for cell in table.distinct_cells(index)
             for day in split_date_range(cell)
         ]
-        cells += [
-            cell for index in self._time_columns for cell in table.distinct_cells(index) if split_date_and_time(cell)[1]
-        ]
+        for index in self._time_columns:
+            cells += filter(_has_date_and_time, table.distinct_cells(index))
         if calendar is not None:
             self._parser = DateParser(cells, calendar.first + (calendar.last - calendar.first) / 2)
         else:
@@ -87,9 +86,9 @@ class RowDates:
         return len({split_date_and_time(cell)[0] for cell in cells}) == 1 and (len(cells) > 1 or self.has_date_per_row)
 
     def _date_cells(self, row: Row) -> Sequence[str]:
-        cells = [cell for index in self._date_columns if not is_placeholder(cell := cell_at(row, index))]
+        cells = [cell for cell in cells_at(row, self._date_columns) if not is_placeholder(cell)]
         days = [day for cell in cells for day in split_date_range(cell)]
-        return days + [cell for index in self._time_columns if split_date_and_time(cell := cell_at(row, index))[1]]
+        return days + [cell for cell in cells_at(row, self._time_columns) if _has_date_and_time(cell)]
 
     def _parse(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell, or raise `TimeParseError`."""
@@ -102,3 +101,8 @@ class RowDates:
         if len(cells) == 1 and is_open_range(cells[0]):
             raise TimeParseError("open_range", cells[0])
         return dates
+
+
+def _has_date_and_time(cell: str) -> bool:
+    _, time = split_date_and_time(cell)
+    return bool(time)

@@ -17,7 +17,7 @@ from ops.lists.files.diagnostics import Diagnostic, Diagnostics
 from ops.lists.request_rows import DATE_WORDS, DATES, WEEKDAYS, WEEKS
 from ops.lists.tables.cells import word_set, words_in
 from ops.lists.tables.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, cell_at
-from ops.lists.tables.row_cleanup import with_cell
+from ops.lists.tables.row_cleanup import with_replaced_cells
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_parser import cells_with_dates, split_date_and_time
 from ops.lists.times.time_parser import starts_with_time
@@ -52,7 +52,7 @@ def are_mostly_dates(cells: Collection[str]) -> bool:
 
 def are_mostly_datetimes(cells: Collection[str]) -> bool:
     """Return whether most cells have a date and a time at which a meeting might begin."""
-    times = [time for cell in cells if (time := split_date_and_time(cell)[1]) and not _ODD_TIME.match(time)]
+    times = [time for _, time in map(split_date_and_time, cells) if time and not _ODD_TIME.match(time)]
     return 2 * len(times) > len(cells) and not all(map(_MIDNIGHT.match, times))
 
 
@@ -65,7 +65,8 @@ def _has_start_and_end(cell: str) -> bool:
 
 def _with_local_times(table: DetectedTable, index: int, time_zone: str | None) -> DetectedTable:
     """Convert a column's times with a UTC offset to the cluster's zone. If it has none, the offsets are dropped."""
-    local_times, is_shifted = {}, False
+    local_times = {}
+    is_shifted = False
     for cell in filter(_WITH_OFFSET.fullmatch, table.distinct_cells(index)):
         if table.columns[index].field == HOURS and _has_start_and_end(cell):
             continue
@@ -76,10 +77,7 @@ def _with_local_times(table: DetectedTable, index: int, time_zone: str | None) -
             is_shifted |= local.utcoffset() != written.utcoffset()
     if not local_times:
         return table
-    rows = [
-        with_cell(row, index, text) if (text := local_times.get(cell_at(row, index))) else row for row in table.rows
-    ]
-    table = replace(table, rows=rows)
+    table = replace(table, rows=with_replaced_cells(table.rows, index, local_times))
     if time_zone is None:
         return table.with_note(Diagnostic("offset_ignored"))
     return table.with_note(Diagnostic("offset_converted", (time_zone,))) if is_shifted else table

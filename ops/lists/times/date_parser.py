@@ -102,7 +102,10 @@ def is_serial_date(cell: str) -> bool:
 
 def cells_with_dates(cells: Collection[str], *, needs_year: bool = False) -> set[str]:
     """Return the cells that contain a date, even if the order of its day and month is ambiguous."""
-    candidates = {cell: match[0] for cell in cells if len(cell) > 5 and (match := _FULL_DATE.search(cell))}
+    candidates = {}
+    for cell in cells:
+        if len(cell) > 5 and (match := _FULL_DATE.search(cell)):
+            candidates[cell] = match[0]
     dated_cells = set() if needs_year else set(filter(_WITHOUT_YEAR.fullmatch, cells))
     parser = DateParser(candidates.values())
     for cell, text in candidates.items():
@@ -127,9 +130,8 @@ class DateParser:
         numeric_dates = [match for match in map(_NUMERIC.fullmatch, texts) if match and len(match[1]) < 4]
         self._is_day_first = any(int(match[1]) > 12 for match in numeric_dates)
         self._is_month_first = any(int(match[2]) > 12 for match in numeric_dates)
-        self._months_by_word = _possible_months(
-            {word for text in texts if not _NUMERIC.fullmatch(text) and (word := _find_month_word(text))}
-        )
+        month_words = [_find_month_word(text) for text in texts if not _NUMERIC.fullmatch(text)]
+        self._months_by_word = _possible_months({word for word in month_words if word})
         self._cache: dict[str, date] = {}
 
     def read(self, cell: str) -> date:
@@ -209,9 +211,14 @@ def _possible_months(words: set[str]) -> Mapping[str, set[int]]:
     """
     if not words:
         return {}
-    readings = [
-        {word: months for word in words if (months := language.months.find(word))} for language in load_all_languages()
-    ]
+    readings = []
+    for language in load_all_languages():
+        found = {word: language.months.find(word) for word in words}
+        readings.append({word: months for word, months in found.items() if months})
     best_count = max(map(len, readings))
     best = [reading for reading in readings if len(reading) == best_count]
-    return {word: {month for reading in best for month in reading.get(word, ())} for word in words}
+    months_by_word = {word: set[int]() for word in words}
+    for reading in best:
+        for word, months in reading.items():
+            months_by_word[word].update(months)
+    return months_by_word

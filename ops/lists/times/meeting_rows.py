@@ -24,7 +24,17 @@ from ops.lists.request_rows import (
     WEEKS,
 )
 from ops.lists.tables.cells import detect_spreadsheet_conversion, is_placeholder, means_no, words_in
-from ops.lists.tables.columns import DAYS, FROM, HOURS, UNTIL, Column, cache_by_cells, cell_at, field_for_title
+from ops.lists.tables.columns import (
+    DAYS,
+    FROM,
+    HOURS,
+    UNTIL,
+    Column,
+    cache_by_cells,
+    cell_at,
+    cells_at,
+    field_for_title,
+)
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_parser import is_serial_date, split_date_and_time
@@ -233,7 +243,7 @@ class RowTimesParser:
 
     def _hours_on_named_days(self, row: Row) -> Hours:
         """Return the meeting times of a row that names its days, perhaps twice: as in `Martes` and `Ma 19-20`."""
-        days = [cell for index in self._day_columns if not is_placeholder(cell := cell_at(row, index))]
+        days = [cell for cell in cells_at(row, self._day_columns) if not is_placeholder(cell)]
         days += [day for index, day in self._day_names_by_column.items() if not means_no(cell_at(row, index))]
         times = ", ".join(
             filter(None, self._time_range_texts(row, dict.fromkeys(self._day_names_by_column, "")))
@@ -290,15 +300,16 @@ class RowTimesParser:
 
     def _meeting_text(self, row: Row, weekdays: Mapping[int, str]) -> str:
         days = [cell_at(row, index) for index in self._day_columns]
-        marked_days = [
-            day
-            for index, day in weekdays.items()
-            if not means_no(cell := cell_at(row, index)) and not self._has_time(cell)
-        ]
+        marked_days = []
+        for index, day in weekdays.items():
+            cell = cell_at(row, index)
+            if not means_no(cell) and not self._has_time(cell):
+                marked_days.append(day)
         if marked_days:
             days.append(" ".join(marked_days))
         pairs = zip_longest(days, self._time_range_texts(row, weekdays), fillvalue="")
-        return ", ".join(text for pair in pairs if (text := " ".join(pair).strip()))
+        texts = [" ".join(pair).strip() for pair in pairs]
+        return ", ".join(filter(None, texts))
 
     def _time_range_texts(self, row: Row, weekdays: Mapping[int, str]) -> Sequence[str]:
         """Return the text of each of a row's time ranges."""
@@ -340,7 +351,9 @@ def weekdays_of(hours: Hours) -> set[int]:
 
 def _time_columns(table: DetectedTable) -> Sequence[tuple[int, ...]]:
     """Return the columns of each time range: one for the whole range or for a start alone, or a start and an end."""
-    ranges, starts, ends = (table.column_indexes(field) for field in (HOURS, FROM, UNTIL))
+    ranges = table.column_indexes(HOURS)
+    starts = table.column_indexes(FROM)
+    ends = table.column_indexes(UNTIL)
     if len(ranges) == len(ends) == 1 and not starts and _has_start_times(table, ranges[0]):
         return [(ranges[0], ends[0])]  # titled `Time` and `End`
     if ranges:
@@ -369,11 +382,12 @@ def _weekday_names(columns: Mapping[int, Column]) -> Mapping[int, str]:
     Titles that were only matched one by one are kept, so that the parser reports them if they are ambiguous together.
     """
     if all(field_for_title(column.title, SECTIONS) == column.field for column in columns.values()):
-        return {
-            index: next(word for word in words_in(column.title) if field_for_title(word, SECTIONS) == column.field)
-            for index, column in columns.items()
-        }
+        return {index: _weekday_in_title(column) for index, column in columns.items()}
     return {index: column.field for index, column in columns.items()}
+
+
+def _weekday_in_title(column: Column) -> str:
+    return next(word for word in words_in(column.title) if field_for_title(word, SECTIONS) == column.field)
 
 
 class RowWeeksParser:

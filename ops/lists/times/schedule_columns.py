@@ -24,7 +24,7 @@ from ops.lists.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
-from ops.lists.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import parse_whole_number, word_set, words_in
 from ops.lists.tables.columns import (
     DAYS,
     FROM,
@@ -33,7 +33,9 @@ from ops.lists.tables.columns import (
     UNTIL,
     Column,
     cell_at,
+    column_cells,
     field_for_title,
+    stated_cells,
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable
@@ -182,8 +184,7 @@ def _may_have_weekday_columns(table: DetectedTable, indexes: Iterable[int]) -> b
 
 
 def _sample_cells(table: DetectedTable, index: int) -> Sequence[str]:
-    filled = (cell for row in table.rows if not is_placeholder(cell := cell_at(row, index)))
-    return list(islice(filled, _SAMPLE_CELLS))
+    return list(islice(stated_cells(table.rows, index), _SAMPLE_CELLS))
 
 
 def _map_exam_columns(table: DetectedTable) -> DetectedTable:
@@ -229,7 +230,8 @@ def _has_sections_in_shift(table: DetectedTable, shift: int, group: int) -> bool
 
     This is the case in Portuguese files, where `Turma` is a cohort of students.
     """
-    shifts, groups = ({cell_at(row, index) for row in table.rows} for index in (shift, group))
+    shifts = set(column_cells(table.rows, shift))
+    groups = set(column_cells(table.rows, group))
     return len(shifts) > len(groups) and any(map(_DIGIT.search, shifts))
 
 

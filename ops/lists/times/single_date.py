@@ -123,7 +123,7 @@ def _split_entries(text: str) -> Sequence[_Entry]:
             parts[-1:] = weekday[1], f"{weekday[2]} {piece}"
         else:
             parts.append(piece)
-    entries = [entry for part in parts if (entry := _parse_entry(part))]
+    entries = [entry for entry in map(_parse_entry, parts) if entry]
     return entries if len(entries) == len(parts) else ()
 
 

@@ -26,10 +26,8 @@ from projections.rooms.domain.meeting_times import (
     sorted_hours,
 )
 
-NAMES: Final = tuple(
-    fold_for_search(" ".join(names))
-    for names in zip(*(days.split(",") for days in BUILT_IN_DAYS.values()), strict=True)
-)
+_DAYS_BY_LANGUAGE: Final = [days.split(",") for days in BUILT_IN_DAYS.values()]
+NAMES: Final = tuple(fold_for_search(" ".join(names)) for names in zip(*_DAYS_BY_LANGUAGE, strict=True))
 """For each weekday, the names that are recognized as column titles without loading CLDR."""
 
 _WEEKS: Final = ("lmxjvsd", "lmmjvsd", "mtwtfss", "mtwrfsu", "mdmdfss", "stqqssd")
@@ -166,8 +164,10 @@ class MeetingTimeParser:
             if start < EARLIEST:
                 raise TimeParseError("at_night", afternoon_range, f"{as_typed} pm")
             raise TimeParseError("half_day", afternoon_range, f"{as_typed} am")
-        if not match[3] and (match[4], match[6]) == ("12", "am") and int(match[1]) < 12 and end == 2 * _NOON:
-            # People often write noon as 12 am.
+        may_start_in_morning = not match[3] and int(match[1]) < 12
+        ends_at_12_am = (match[4], match[6]) == ("12", "am") and end == 2 * _NOON
+        if may_start_in_morning and ends_at_12_am:
+            # People often write noon as 12 am, as in `10-12 am`.
             raise TimeParseError("twelve_am", _format_minutes(start - _NOON, _NOON))
         if (match[3] or match[6]) and end - start > _NOON:
             has_12_am = any(int(match[hour]) == 12 and match[hour + 2] == "am" for hour in (1, 4))
@@ -219,7 +219,8 @@ def _parse_start_and_end(match: re.Match[str]) -> tuple[int, int]:
 def _may_lack_pm(match: re.Match[str], earliest: int) -> bool:
     """Return whether `pm` may be missing: the range has no `am` or `pm` and starts too early for a class."""
     start, end = _parse_start_and_end(match)
-    return not match[3] and not match[6] and start < earliest and end <= _NOON
+    has_am_or_pm = match[3] or match[6]
+    return not has_am_or_pm and start < earliest and end <= _NOON
 
 
 def _format_range(match: re.Match[str], hours_later: int) -> str:

@@ -10,9 +10,10 @@ from typing import Final
 
 from es.name_validation import fold_for_search
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from ops.lists.files.tables import Row
 from ops.lists.request_rows import WEEKDAYS
 from ops.lists.tables.cells import means_no, words_in
-from ops.lists.tables.columns import DAYS, IGNORED, cell_at
+from ops.lists.tables.columns import DAYS, IGNORED, cell_at, cells_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.calendar_names import BUILT_IN_DAYS
 from ops.lists.times.time_parser import MeetingTimeParser, are_mostly_times, are_weekday_cells
@@ -54,12 +55,13 @@ def _with_warnings_of_further_days(table: DetectedTable, run: Mapping[int, str])
     for cell in cells:
         with suppress(TimeParseError):
             days_of_cell[cell] = {WEEKDAYS[day] for day in parser.days_in(cell)}
+
+    def names_day(row: Row, day: str) -> bool:
+        return any(day in days_of_cell.get(cell, ()) for cell in cells_at(row, day_columns))
+
     for index, day in run.items():
-        rows = [
-            row
-            for row in table.rows_with(index, _filled(table.distinct_cells(index)))
-            if not any(day in days_of_cell.get(cell_at(row, column), ()) for column in day_columns)
-        ]
+        marked_rows = table.rows_with(index, _filled(table.distinct_cells(index)))
+        rows = [row for row in marked_rows if not names_day(row, day)]
         if rows:
             notes.add("unused_days", table.title(index), cell_at(rows[0], index), rows=rows)
     return replace(table, notes=notes.all())
@@ -74,17 +76,18 @@ def require_whole_week(table: DetectedTable) -> None:
     known_indexes = list(days)
     unused = table.unused_column_indexes()
     # `M` is Monday beside `TH`, but Tuesday or Wednesday beside `JU`.
-    languages = [
-        language
-        for language in _NAMES
-        if all(day in _days_abbreviated_by(table.columns[index].title, [language]) for index, day in days.items())
-    ]
+    languages = []
+    for language in _NAMES:
+        if all(day in _days_abbreviated_by(table.columns[index].title, [language]) for index, day in days.items()):
+            languages.append(language)
     for start, step in product(known_indexes, (1, -1)):
         index = start + step
         while index in unused and index not in days:
             next_day = (days[index - step] + step) % _WEEK
             candidates = _days_abbreviated_by(table.columns[index].title, languages) - set(days.values())
-            if next_day in candidates or (not candidates and next_day <= FRIDAY and next_day not in days.values()):
+            # An unknown title after `Wed` is taken for Thursday, unless that day has a column.
+            is_missing_workday = next_day <= FRIDAY and next_day not in days.values()
+            if next_day in candidates or (not candidates and is_missing_workday):
                 candidates = {next_day}
             if not candidates or not _may_hold_meetings(table.distinct_cells(index)):
                 break
@@ -93,7 +96,8 @@ def require_whole_week(table: DetectedTable) -> None:
     for index in unused if days else ():  # a working day may also stand apart from the others
         title = table.columns[index].title
         candidates = _days_abbreviated_by(title, languages) - {*days.values(), SUNDAY - 1, SUNDAY}
-        if index not in days and candidates and len(words_in(title)) == 1 and _are_marks(table.distinct_cells(index)):
+        is_titled_as_day = candidates and len(words_in(title)) == 1
+        if index not in days and is_titled_as_day and _are_marks(table.distinct_cells(index)):
             days[index] = min(candidates)
     missed = [index for index in sorted(days) if index not in known_indexes and _filled(table.distinct_cells(index))]
     if missed:
@@ -134,7 +138,7 @@ def _days_abbreviated_by(title: str, languages: Collection[str] = ()) -> set[int
 
 
 def _filled_columns(table: DetectedTable, field: str) -> list[Collection[str]]:
-    return [cells for index in table.column_indexes(field) if (cells := table.distinct_cells(index))]
+    return [cells for cells in map(table.distinct_cells, table.column_indexes(field)) if cells]
 
 
 def _filled(cells: Collection[str]) -> list[str]:

@@ -170,7 +170,9 @@ class WeekdayParser:
                     distance = (named_days[0] - days[-1]) % len(DAYS)  # a range may cross Sunday, as in Su-Th
                     days += [(days[-1] + step) % len(DAYS) for step in range(1, distance)]
                 elif until and days:
-                    if named_days[0] <= days[-1] or (until == "-" and (days[-1] > MONDAY or named_days[0] < FRIDAY)):
+                    # `Mo-Fr` is a range, but `Tu-Th` often means two days.
+                    may_be_two_days = until == "-" and (days[-1] > MONDAY or named_days[0] < FRIDAY)
+                    if named_days[0] <= days[-1] or may_be_two_days:
                         raise TimeParseError("unclear_dash", text.strip(" ,;"))
                     days += range(days[-1] + 1, named_days[0])
                 days += named_days
@@ -202,9 +204,7 @@ class WeekdayParser:
         if any(_UNCLEAR_M in days for days in meanings):
             raise TimeParseError("unclear_m", word)
         if len(meanings) > 1:
-            raise TimeParseError(
-                "unclear_day", word, " / ".join("+".join(DAYS[day] for day in days) for days in meanings)
-            )
+            raise TimeParseError("unclear_day", word, " / ".join(map(_format_days, meanings)))
         return meanings[0]
 
     def _split_words(self, text: str) -> Sequence[str]:
@@ -276,20 +276,26 @@ class WeekdayParser:
                 self._days_by_word[word] = {(day,) for language in languages for day in language.days.find(word)}
 
     def _match_language(self, language: Language, words: Collection[str]) -> _LanguageMatch:
-        meanings: dict[str, set[tuple[int, ...]]]
-        meanings = {word: {(day,) for day in named_days} for word in words if (named_days := language.days.find(word))}
+        meanings: dict[str, set[tuple[int, ...]]] = {}
+        for word in words:
+            if named_days := language.days.find(word):
+                meanings[word] = {(day,) for day in named_days}
         # A word with two meanings, such as Turkish `pa`, is not the day that the column spells differently elsewhere.
         unambiguous_days = {days for candidates in meanings.values() if len(candidates) == 1 for days in candidates}
         meanings = {word: candidates - unambiguous_days or candidates for word, candidates in meanings.items()}
         codes = self._parse_letter_codes(language, [word for word in words if word not in meanings])
         meanings.update({word: {days} for word, days in codes.items()})
         completed = [word for word in words if meanings and word not in meanings and language.days.find_by_prefix(word)]
-        meanings.update({word: {(day,) for day in language.days.find_by_prefix(word)} for word in completed})
+        for word in completed:
+            meanings[word] = {(day,) for day in language.days.find_by_prefix(word)}
         return _LanguageMatch(language.code, meanings, codes, completed)
 
     def _parse_letter_codes(self, language: Language, words: Sequence[str]) -> Mapping[str, tuple[int, ...]]:
         """Return the days of each word that is a letter code, unless the column does not appear to use codes."""
-        codes = {word: days for word in words if (days := _parse_letter_code(word, language.code))}
+        codes = {}
+        for word in words:
+            if days := _parse_letter_code(word, language.code):
+                codes[word] = days
         if len(codes) < len(self._word_counts) and not any(map(_is_ascending, codes.values())):
             return {}  # among day names, `sal` is a typo rather than Saturday and Monday
         if codes and (strays := self._find_non_code_words(language)):
@@ -300,12 +306,11 @@ class WeekdayParser:
 
     def _find_non_code_words(self, language: Language) -> Sequence[str]:
         """Return the words, if any, which show that the column does not consist of the language's letter codes."""
-        strays = [
-            word
-            for word in self._word_counts
-            if not (_parse_letter_code(word, language.code) or language.days.find_by_prefix(word))
-            and not any(other.days.find(word) for other in BUILT_IN.values())
-        ]
+        strays = []
+        for word in self._word_counts:
+            fits_language = _parse_letter_code(word, language.code) or language.days.find_by_prefix(word)
+            if not fits_language and not any(other.days.find(word) for other in BUILT_IN.values()):
+                strays.append(word)
         is_rare = sum(self._word_counts[word] for word in strays) <= _STRAY_SHARE * self._word_counts.total()
         return () if is_rare else strays
 
@@ -383,10 +388,21 @@ def weekdays_of_titles(titles: Sequence[str]) -> Mapping[str, int]:
 
     Return nothing if no language knows three of them, or if the languages that know the most disagree.
     """
-    language_matches = [
-        {title: min(days) for title in titles if len(days := language.days.find(" ".join(split_words(title)))) == 1}
-        for language in load_all_languages()
-    ]
+    language_matches = [_weekdays_in_language(titles, language) for language in load_all_languages()]
     best = max(language_matches, key=len)
     is_clear = all(other == best for other in language_matches if len(other) == len(best))
     return best if is_clear and len(best) >= _DAYS_MIN else {}
+
+
+def _weekdays_in_language(titles: Sequence[str], language: Language) -> dict[str, int]:
+    """Return the weekday of each title that names exactly one."""
+    weekdays = {}
+    for title in titles:
+        days = language.days.find(" ".join(split_words(title)))
+        if len(days) == 1:
+            weekdays[title] = min(days)
+    return weekdays
+
+
+def _format_days(days: Sequence[int]) -> str:
+    return "+".join(DAYS[day] for day in days)
