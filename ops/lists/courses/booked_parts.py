@@ -56,13 +56,16 @@ def _given_rooms(rows: Sequence[Row], rooms_by_line: Mapping[int, Sequence[str]]
 def _is_booked_by_room(
     whole_rows: Sequence[ImportedSection], divided_rows: Sequence[ImportedSection], bookings: Sequence[ListedBooking]
 ) -> bool:
-    whole, divided = ([part.requirements for part in merge_rows(rows)] for rows in (whole_rows, divided_rows))
+    """Return whether a section's bookings were made with a request for each of its rooms."""
+    whole = [part.requirements for part in merge_rows(whole_rows)]
+    divided = [part.requirements for part in merge_rows(divided_rows)]
     # A section's exams or labs may come from another file with the same list name, but with other options.
     kinds = set(map(is_short_event, (*whole, *divided)))
     bookings = [booking for booking in bookings if booking.is_short_event in kinds]
     booked_hours = Counter(booking.hours for booking in bookings)
     if len(divided) > len(whole) and Counter(part.hours for part in divided) == booked_hours:
         return True  # releases up to 0.7.0 also divided sections without recording a room
+    # One booking for `Mo We 8-10` that keeps no room stays whole, although the two rows name different rooms.
     if {part.hours for part in whole} <= {booking.hours for booking in bookings if not booking.has_kept_rooms}:
         return False
     return any(booking.has_kept_rooms for booking in bookings)
@@ -80,9 +83,13 @@ def _positions_by_section(
 
 def _match_parts(row_times: Sequence[Times], parts: Sequence[BookedPart]) -> list[BookedPart]:
     """Return the part at each row's times. A row at new times joins a part that has lost a meeting, if there is one."""
-    matches = [next((part for part in parts if part.times.overlaps(times)), None) for times in row_times]
+    matches = [_find_overlapping_part(parts, times) for times in row_times]
     listed_times = union(row_times)
     # A part without meanings and without rows may come from a separate file, such as one of labs.
     vacated = [part for part in parts if part.times - listed_times and (part in matches or part.has_meanings)]
     fallback = [*vacated, *filter(None, matches), *parts][0]
     return [part or fallback for part in matches]
+
+
+def _find_overlapping_part(parts: Sequence[BookedPart], times: Times) -> BookedPart | None:
+    return next((part for part in parts if part.times.overlaps(times)), None)

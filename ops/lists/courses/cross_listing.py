@@ -19,13 +19,14 @@ from ops.lists.courses.sections import ImportedSection, is_room_name
 from ops.lists.files.tables import Row
 from ops.lists.list_options import TermDetails
 from ops.lists.request_rows import ACCOUNTS, CROSS_LISTING, INSTRUCTOR, STATUS, ParsedRequestRow
-from ops.lists.tables.cells import is_placeholder, means_no, words_in
-from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at
+from ops.lists.tables.cells import means_no, words_in
+from ops.lists.tables.columns import BUILDING, ROOM, cache_by_cells, cell_at, cells_at, stated_cells
 from ops.lists.tables.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.instructors import combined_times, with_instructors
 from projections.rooms.domain.name_matching import normalize_name
-from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name
+from projections.rooms.domain.requirements import FURTHER_NAMES_MAX, Requirements, section_name
+from projections.rooms.planning.connected_groups import connected_groups
 from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
 
@@ -54,18 +55,19 @@ def find_cross_listed_groups(
     if not any(clues.rooms) and not any(clues.cells):
         return []
     by_times = defaultdict[object, list[int]](list)
-    for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed_row for section in sections):
+    for index, section in enumerate(sections):
+        parsed_row, requirements = section.parsed_row, section.requirements
         # Exact dates are left out, so that a file yields the same groups and ids as in earlier releases.
-        by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
+        by_times[parsed_row.classrooms, parsed_row.labs, requirements.hours, requirements.weeks].append(index)
     groups = []
     for indexes in by_times.values():
         if len(indexes) == 1:
             continue
         declared_pairs = list(clues.declared_pairs(indexes))
-        declared_group = {index: group[0] for group in _connected_groups(declared_pairs) for index in group}
-        for linked in _connected_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):
+        declared_group = {index: group[0] for group in _linked_groups(declared_pairs) for index in group}
+        for linked in _linked_groups([*_pairs_that_share(clues.rooms, indexes), *declared_pairs]):
             # Sorted by name, so that reordering the file does not change the request.
-            linked.sort(key=lambda index: _section_name(sections[index]))
+            linked.sort(key=lambda index: (_section_name(sections[index]), index))
             for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
                 members = linked[start : start + FURTHER_NAMES_MAX + 1]
                 if len({_section_name(sections[index]) for index in members}) > 1:
@@ -86,9 +88,9 @@ def find_new_groups_by_titles(
     # A column of rooms that says `Online` counts as a status, but still names rooms.
     extras = {index: role for index, role in table.extra_fields.items() if role != STATUS}
     titled = detect_extra_columns(replace(table, extra_fields=extras), has_hours=True, lacks_ends=False)
-    keys = [(section.parsed_row.faculty_id, _section_name(section)) for section in sections]
+    new_indexes = {index for index, section in enumerate(sections) if section.key not in term.listed_sections}
     groups = find_cross_listed_groups(titled, sections, term, room_finder)
-    return [group for group in groups if any(keys[index] not in term.listed_sections for index in group.members)]
+    return [group for group in groups if not new_indexes.isdisjoint(group.members)]
 
 
 def separate_parallel_groups(
@@ -109,7 +111,7 @@ def separate_parallel_groups(
 
 
 def _section_name(section: ImportedSection) -> str:
-    return section_name(section.parsed_row.program, (section.parsed_row.requirements or ANY).group)
+    return section_name(section.parsed_row.program, section.requirements.group)
 
 
 @lru_cache(maxsize=4_096)
@@ -139,10 +141,13 @@ def _listed_rooms(
         found = set()
         for room in rooms:
             cell = cell_at(row, room)
+            if not is_room_name(cell):
+                continue
             # A place such as `Main Campus` holds many rooms.
-            if is_room_name(cell) and (trusts_places or any(map(str.isdigit, cell)) or room_finder.rooms_in(cell)):
-                name = " ".join(cell_at(row, index) for index in (*buildings, room))
-                found.add((_match_key(name), _match_key(" ".join(cell_at(row, index) for index in places))))
+            if trusts_places or any(map(str.isdigit, cell)) or room_finder.rooms_in(cell):
+                name = " ".join(cells_at(row, (*buildings, room)))
+                place = " ".join(cells_at(row, places))
+                found.add((_match_key(name), _match_key(place)))
         return frozenset(found)
 
     cached_rooms = cache_by_cells([*buildings, *rooms, *places], partial(rooms_of, trusts_places=not has_only_places))
@@ -155,6 +160,16 @@ def _listed_rooms(
     return listed_rooms
 
 
+def _linking_cells(rows: Sequence[Row], columns: Sequence[int]) -> set[str]:
+    """Return the codes and names of sections that some rows have in columns of cross-listings."""
+    keys = set()
+    for index in columns:
+        for cell in stated_cells(rows, index):
+            if not means_no(cell):
+                keys.add(_match_key(cell))
+    return keys - _MARKS
+
+
 class _CrossListingClues:
     """The rooms that the file lists for each section, and its cells in columns of cross-listings."""
 
@@ -164,18 +179,7 @@ class _CrossListingClues:
         self._sections = sections
         columns = table.extra_column_indexes(CROSS_LISTING)
         self.rooms = rooms
-        self.cells = [
-            {
-                _match_key(cell)
-                for row in section.rows
-                for index in columns
-                if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
-            }
-            - _MARKS
-            if columns
-            else set()
-            for section in sections
-        ]
+        self.cells = [_linking_cells(section.rows, columns) for section in sections]
 
     def declared_pairs(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
         """Yield the pairs that a column of cross-listings links, among sections that have the same meeting times."""
@@ -195,6 +199,7 @@ class _CrossListingClues:
         for index in indexes if by_word else ():
             courses[self._sections[index].parsed_row.program].append(index)
         for course, members in courses.items():
+            # A cell with only a course, such as `BIO 101`, is clear if just one of its sections meets at these times.
             if len(members) == 1:
                 key = _match_key(course)
                 yield from ((index, members[0]) for index, cell in cells_containing(key) if cell == f" {key} ")
@@ -211,15 +216,14 @@ def _pairs_that_share(values: Sequence[Iterable[object]], indexes: Sequence[int]
             yield index, first_index.setdefault(value, index)
 
 
-def _connected_groups(links: Iterable[tuple[int, int]]) -> list[list[int]]:
-    groups: dict[int, list[int]] = {}
-    for left, right in links:
-        target = groups.setdefault(left, [left])
-        other_group = groups.setdefault(right, [right])
-        if target is not other_group:
-            target += other_group
-            groups.update(dict.fromkeys(other_group, target))
-    return [sorted(group) for index, group in groups.items() if group[0] == index]
+def _linked_groups(pairs: Iterable[tuple[int, int]]) -> Iterator[list[int]]:
+    """Yield the groups of two or more sections that the pairs connect."""
+    pairs_by_index = defaultdict[int, set[tuple[int, int]]](set)
+    for left, right in pairs:
+        if left != right:
+            pairs_by_index[left].add((left, right))
+            pairs_by_index[right].add((left, right))
+    return connected_groups(pairs_by_index)
 
 
 def build_combined_request(
@@ -230,7 +234,7 @@ def build_combined_request(
     Each section's limit often counts the whole class, so the sum is capped at the `capacity` of the room that they
     shared before (0 if unknown), but never below the largest section or the `students` who are really enrolled.
     """
-    all_requirements = [member.fit or ANY for member in members]
+    all_requirements = [member.requirements for member in members]
     sizes = [requirements.seats for requirements in all_requirements]
     seats = max(min(sum(sizes), capacity or SEATS_MAX), min(students, SEATS_MAX), *sizes)
     names: dict[str, tuple[int, int]] = {}
@@ -267,11 +271,12 @@ def is_clash(
     group: SectionGroup, members: Sequence[ImportedRequest], combined: ImportedRequest, catalog: Catalog | None
 ) -> bool:
     """Return whether sections seem to be double-booked: only their room links them, and it cannot hold them all."""
-    instructors = {dict((member.fit or ANY).details).get(INSTRUCTOR) for member in members}
-    if group.is_declared or catalog is None or (len(instructors) == 1 and all(instructors)):
+    instructors = {dict(member.requirements.details).get(INSTRUCTOR) for member in members}
+    have_same_instructor = len(instructors) == 1 and all(instructors)
+    if group.is_declared or have_same_instructor or catalog is None:
         return False
     capacity = group.capacity or max((room.seats for room in catalog.rooms), default=0)
-    return 0 < capacity < (combined.fit or ANY).seats
+    return 0 < capacity < combined.requirements.seats
 
 
 def _with_all_dates(all_requirements: Sequence[Requirements]) -> Requirements:

@@ -14,7 +14,7 @@ from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.request_rows import SECTIONS
 from ops.lists.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
-from ops.lists.tables.columns import SEATS, SEATS_WORDS, cell_at, field_for_title
+from ops.lists.tables.columns import SEATS, SEATS_WORDS, cell_at, field_for_title, stated_cells
 from ops.lists.tables.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX
 
@@ -77,10 +77,11 @@ class Enrollments:
 
     def _guess_enrollment_column(self, words: Sequence[set[str]]) -> int | None:
         """Return the unused column that most resembles an enrollment, by its title or else by its numbers."""
-        table, by_numbers = self._table, None
+        table = self._table
+        by_numbers = None
         for index in table.unused_column_indexes():
-            cells = [cell for row in table.rows[:_SAMPLE_ROWS] if not is_placeholder(cell := cell_at(row, index))]
-            numbers = [number for cell in cells if (number := _parse_seat_count(cell)) is not None]
+            cells = list(stated_cells(table.rows[:_SAMPLE_ROWS], index))
+            numbers = [number for number in map(_parse_seat_count, cells) if number is not None]
             if 2 * len(numbers) <= len(cells):
                 continue
             if words[index] & _SIZE_WORDS:
@@ -88,7 +89,9 @@ class Enrollments:
             is_known = index in id_columns(table) or field_for_title(table.columns[index].title, SECTIONS)
             is_counter = len(numbers) > 2 and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
             is_code = is_counter or any(cell.startswith("0") and cell != "0" for cell in cells)
-            if by_numbers is None and not is_known and not is_code and int(median(numbers)) in _TYPICAL_CLASS:
+            if is_known or is_code:
+                continue
+            if by_numbers is None and int(median(numbers)) in _TYPICAL_CLASS:
                 by_numbers = index
         return by_numbers
 

@@ -42,7 +42,8 @@ class RoomFinder:
         named_buildings = [building for building in buildings if not is_placeholder(building)]
         if room := self._find_room(cell, named_buildings):
             return [room]
-        return [room for name in split_labels(cell) if (room := self._find_room(name, named_buildings))]
+        rooms = [self._find_room(name, named_buildings) for name in split_labels(cell)]
+        return [room for room in rooms if room]
 
     def _find_room(self, name: str, buildings: Sequence[str]) -> Room | None:
         if is_placeholder(name):
@@ -52,7 +53,8 @@ class RoomFinder:
                 return room
         room = self._find_exact(name)
         # Room 101 of a building that the term lacks is not the term's room 101.
-        if room and buildings and name[0].isdigit() and room.building != NO_BUILDING:
+        is_number_in_building = buildings and name[0].isdigit()
+        if room and is_number_in_building and room.building != NO_BUILDING:
             return None
         return room
 

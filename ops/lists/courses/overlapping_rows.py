@@ -18,12 +18,17 @@ from ops.lists.ambiguous_columns import descriptive_columns
 from ops.lists.courses.extra_columns import place_columns
 from ops.lists.courses.roomless_rows import is_undecided
 from ops.lists.courses.section_dates import RowSchedule
-from ops.lists.courses.sections import ImportedSection, are_similar_weeks, is_room_name, values_without_times
+from ops.lists.courses.sections import (
+    ImportedSection,
+    are_similar_weeks,
+    room_names,
+    values_without_times,
+)
 from ops.lists.files.diagnostics import Diagnostics
 from ops.lists.files.tables import Row
 from ops.lists.request_builder import RequestBuilder
 from ops.lists.tables.cells import split_labels, words_in
-from ops.lists.tables.columns import cell_at
+from ops.lists.tables.columns import cell_at, cells_at
 from ops.lists.tables.table_detection import DetectedTable
 from ops.lists.times.meeting_rows import RowTimesParser
 from projections.rooms.domain.meeting_times import (
@@ -35,7 +40,6 @@ from projections.rooms.domain.meeting_times import (
     restrict_to_weeks,
     sorted_hours,
 )
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.row_dates import is_short_event
 
 
@@ -51,8 +55,7 @@ def merge_overlaps(
     merged_rows = list[Row]()
     positions: dict[object, list[int]] = {}
     for section in sections:
-        has_name = (section.parsed_row.requirements or ANY).group or section.crn
-        earlier_positions = positions.setdefault(values_without_times(section), []) if has_name else []
+        earlier_positions = positions.setdefault(values_without_times(section), []) if section.is_identified else []
         overlapping = [position for position in earlier_positions if _sections_overlap(result[position], section)]
         for position in overlapping:
             if places.have_same_room(result[position], section) and (merged := _merge(result[position], section)):
@@ -69,7 +72,7 @@ def merge_overlaps(
 
 
 def _sections_overlap(first: ImportedSection, second: ImportedSection) -> bool:
-    one, other = first.parsed_row.requirements or ANY, second.parsed_row.requirements or ANY
+    one, other = first.requirements, second.requirements
     if one.weeks and other.weeks:
         share_weeks = bool(one.weeks & other.weeks)
     else:  # an exam may take place at the hours of its class, after the last week of classes
@@ -79,7 +82,7 @@ def _sections_overlap(first: ImportedSection, second: ImportedSection) -> bool:
 
 def _merge(first: ImportedSection, second: ImportedSection) -> ImportedSection | None:
     """Return one section with the meetings of both, or None if one request cannot hold them."""
-    one, other = first.parsed_row.requirements or ANY, second.parsed_row.requirements or ANY
+    one, other = first.requirements, second.requirements
     hours = join_hours(one.hours, other.hours)
     if not are_valid_hours(hours) or not are_similar_weeks(one.weeks, other.weeks):
         return None
@@ -134,10 +137,11 @@ class _RowPlaces:
         return list({(self._times_parser.hours(row), self._room_key(row)): row for row in section.rows}.values())
 
     def _room_key(self, row: Row) -> str:
-        names = [cell for index in self._room_columns if is_room_name(cell := cell_at(row, index))]
+        names = room_names(row, self._room_columns)
         if not names:
             return ""
-        return "".join(words_in(" ".join((*names, *(cell_at(row, index) for index in self._building_columns)))))
+        buildings = cells_at(row, self._building_columns)
+        return "".join(words_in(" ".join(names + buildings)))
 
 
 class _RowSeries(NamedTuple):
@@ -189,8 +193,11 @@ def separate_parallel_classes(
         first, *others = [_build_class(section, members, times_parser) for members in classes] or [section]
         result.append(first._replace(transaction_id=transaction_id))
         result += [other._replace(transaction_id="", is_parallel=True) for other in others]
-        for part in (first, *others) if others else ():
-            separated_rows += {schedule_of(row): row for row in reversed(part.rows)}.values()
+        if others:
+            # The first row of each meeting now gets a room, so it is no longer reported as a duplicate.
+            for part in (first, *others):
+                first_rows = {schedule_of(row): row for row in reversed(part.rows)}
+                separated_rows += first_rows.values()
     notes.discard(("equal", "merged_overlap"), separated_rows)
     return result
 
@@ -219,7 +226,9 @@ def _instructor_words(cells: Iterable[str]) -> frozenset[str]:
 
 def _schedules_overlap(one: RowSchedule, other: RowSchedule) -> bool:
     # A class may get another room and instructor in the middle of a week.
-    if (one.last or date.max) < (other.first or date.min) or (other.last or date.max) < (one.first or date.min):
+    ends_before = (one.last or date.max) < (other.first or date.min)
+    starts_after = (other.last or date.max) < (one.first or date.min)
+    if ends_before or starts_after:
         return False
     return hours_overlap(restrict_to_weeks(one.hours, one.weeks), restrict_to_weeks(other.hours, other.weeks))
 
@@ -233,9 +242,11 @@ def _group_into_classes(all_series: list[_RowSeries], *, by_room: bool) -> list[
         likeness = {}
         for index, members in enumerate(classes):
             has_room = any(member.rooms == series.rooms for member in members)
+            # If rooms are kept, `We 8-10` in B2 cannot join `Mo 8-10` in A1. A row at the same time counts once.
             fits = not by_room or has_room or any(map(series.overlaps, members))
             if fits and not any(map(series.is_parallel_to, members)):
-                likeness[index] = any(member.instructors == series.instructors for member in members), has_room
+                has_instructors = any(member.instructors == series.instructors for member in members)
+                likeness[index] = has_instructors, has_room
         if likeness:
             classes[max(likeness, key=likeness.__getitem__)].append(series)
         else:

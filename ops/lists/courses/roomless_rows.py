@@ -103,7 +103,8 @@ def suggest_status_columns(table: DetectedTable) -> DetectedTable:
         words = _title_words(table, index)
         places = table.distinct_cells(index) if is_room_title(title) or is_building_title(title) else ()
         has_roomless_place = any(map(means_no_room, places))
-        if has_roomless_place or (words and (words <= _STATUS_WORDS | _MODE_WORDS or words <= _TYPE_WORDS)):
+        has_status_title = words and (words <= _STATUS_WORDS | _MODE_WORDS or words <= _TYPE_WORDS)
+        if has_roomless_place or has_status_title:
             extras[index] = STATUS
         elif _IS_CANCELLED.fullmatch(_normalized_words(title)) or words == {"online"}:
             extras[index] = SKIP_FLAG

@@ -1,4 +1,11 @@
-"""Import course sections: rows with meeting times, where each section gets one room for all of its meetings."""
+"""Import course sections: rows with meeting times, where each section gets one room for all of its meetings.
+
+Rows are merged only if they agree in `values_without_times`, and in this order:
+
+1. Duplicates count once, such as a row for each instructor.
+2. Rows with the same hours join their weeks, such as a row for each Monday of the term.
+3. Rows with similar weeks join their hours: `Mo 8-10` and `We 8-10`. This needs the complete weeks from step 2.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +32,7 @@ from ops.lists.tables.columns import (
     SEATS,
     UNTIL,
     cell_at,
+    cells_at,
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable, find_table
@@ -51,7 +59,7 @@ class ImportedSection(NamedTuple):
     """The request built from one or more rows of a section.
 
     rows: All of its rows, including duplicates. The first one is the row at which the section is listed.
-    times_text: The original text of its meeting times.
+    times_text: The original text of its meeting times, or "" in a list without any.
     crn: Its registration number, if the file has a column for those.
     rooms: The rooms that its rows name, if rows in different rooms are kept apart.
     transaction_id: The id that earlier releases derived from its rows, or "" if they read them in the same way.
@@ -81,11 +89,19 @@ class ImportedSection(NamedTuple):
         """The section's faculty id and name."""
         return self.parsed_row.faculty_id, section_name(self.parsed_row.program, self.requirements.group)
 
+    @property
+    def is_identified(self) -> bool:
+        """Whether it has a section or a registration number. Otherwise two rows of a course may be two classes."""
+        return bool(self.requirements.group or self.crn)
+
+    def with_requirements(self, requirements: Requirements) -> ImportedSection:
+        return self._replace(parsed_row=self.parsed_row._replace(requirements=requirements))
+
 
 class SkippedRow(NamedTuple):
     """A row that is excluded from the import, with its original cell text and the reasons (`reasons`).
 
-    `faculty_id` is None if the row names no known faculty.
+    `faculty_id` is None if the row names no known faculty. `former_keys` are as in `find_former_keys`.
     """
 
     row: Row
@@ -135,16 +151,19 @@ def read_sections(
     """
     sections = list[ImportedSection]()
     left_out = list[SkippedRow]()
-    for rows in [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser):
+    row_groups = [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser)
+    for rows in row_groups:
         row = rows[0]
         times_text = times_parser.times_text(row)
         group = clean_text(table.cell(row, GROUP))
         problems = Diagnostics()
+        # `TBA` means that there is no meeting. `#REF!` or a mistyped time hides a meeting, and must be reported.
         has_failed_times = not times_text and _has_failed_times(table, row)
         unreadable_time = "" if has_failed_times else _find_unreadable_time(table, times_parser, row)
         if not (times_text or has_failed_times or unreadable_time):
             row_parser.notes.add("no_hours", rows=rows)
             continue
+        # `row_parser` reports a course's damaged cells, so its times get no second error.
         cell_errors = table.damaged_cells(row) and not table.is_blank(row, PROGRAM)
         schedule = ((), 0) if cell_errors or not times_text else _parse_schedule(times_parser, weeks, row, problems)
         if unreadable_time and not cell_errors and not problems.all():
@@ -206,14 +225,20 @@ def _group_duplicates(
         except TimeParseError:
             key += [cell_at(row, index) for index in times]
         if table.is_blank(row, GROUP, CRN):
-            names = ["".join(words_in(cell)) for index in rooms if is_room_name(cell := cell_at(row, index))]
-            key += [*names, *(cell_at(row, index) for index in (buildings if names else other_columns))]
+            names = ["".join(words_in(name)) for name in room_names(row, rooms)]
+            key += names
+            key += cells_at(row, buildings if names else other_columns)
         groups.setdefault((row.sheet, *key), []).append(row)
     return map(tuple, groups.values())
 
 
 def is_room_name(cell: str) -> bool:
     return not means_no(cell) and normalize_name(cell) not in _NO_ROOM
+
+
+def room_names(row: Row, columns: Sequence[int]) -> list[str]:
+    """Return a row's cells in columns of rooms, without remarks such as `TBA`."""
+    return list(filter(is_room_name, cells_at(row, columns)))
 
 
 def _find_unreadable_time(table: DetectedTable, times_parser: RowTimesParser, row: Row) -> str:
@@ -240,13 +265,16 @@ def _exclude_incomplete_sections(
         name = group or table.cell(row, CRN)
         return tuple(map(normalize_name, (row.sheet or "", table.cell(row, FACULTY), program, name)))
 
-    incomplete = {key for skipped in left_out if (key := section_of(skipped.row, skipped.program, skipped.group))[-1]}
+    incomplete = set()
+    for skipped in left_out:
+        key = section_of(skipped.row, skipped.program, skipped.group)
+        *_, name = key
+        if name:  # a row without a section or a registration number excludes no other row of its course
+            incomplete.add(key)
     for section in sections:
-        row, program, group = (
-            section.first_row,
-            section.parsed_row.program,
-            (section.parsed_row.requirements or ANY).group,
-        )
+        row = section.first_row
+        program = section.parsed_row.program
+        group = section.requirements.group
         if incomplete and section_of(row, program, group) in incomplete:
             errors = [Diagnostic("unclear_group", (), (row.line,), row.sheet)]
             seats = table.cell(row, SEATS)
@@ -264,12 +292,17 @@ def _warn_of_merged_courses(table: DetectedTable, sections: Iterable[ImportedSec
     rows = list[Row]()
     for section in sections:
         if len(section.rows) > 1 and not section.crn:
-            differing = {index for index in candidates if len({cell_at(row, index) for row in section.rows} - {""}) > 1}
+            differing = {index for index in candidates if _differ_in_column(section.rows, index)}
             indexes |= differing
             rows += section.rows if differing else ()
     if rows:
         titles = ", ".join(table.columns[index].title or str(index + 1) for index in sorted(indexes))
         notes.add("merged_courses", truncate_for_message(titles), rows=sorted(rows, key=attrgetter("line")))
+
+
+def _differ_in_column(rows: Sequence[Row], index: int) -> bool:
+    values = {cell_at(row, index) for row in rows} - {""}
+    return len(values) > 1
 
 
 def _parse_schedule(
@@ -288,7 +321,7 @@ def _parse_schedule(
 
 def values_without_times(section: ImportedSection) -> tuple[object, ...]:
     """Return the values in which the rows of one section agree."""
-    fit = section.parsed_row.requirements or ANY
+    fit = section.requirements
     request = section.parsed_row._replace(requirements=None)
     return request, fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms, section.kept_values
 
@@ -302,22 +335,21 @@ def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
     """Merge rows that differ only in their weeks into the first such row: some files have one row per date."""
     merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
-        requirements = section.parsed_row.requirements or ANY
+        requirements = section.requirements
         if not requirements.weeks:
             merged_sections[id(section)] = section
             continue
-        for variant in count():
+        for variant in count():  # try each earlier request with these values, and then start a new one
             key = values_without_times(section), requirements.hours, variant
             first = merged_sections.setdefault(key, section)
-            previous_weeks = (first.parsed_row.requirements or ANY).weeks
             if first is section:
                 break
-            if (requirements.group or section.crn or not previous_weeks & requirements.weeks) and are_valid_weeks(
-                previous_weeks | requirements.weeks
-            ):
-                parsed_row = first.parsed_row._replace(
-                    requirements=requirements._replace(weeks=previous_weeks | requirements.weeks)
-                )
+            previous_weeks = first.requirements.weeks
+            weeks = previous_weeks | requirements.weeks
+            # Two rows of `Algebra, Mo 8-10` in the same week, without a section, may need two rooms.
+            may_be_parallel = previous_weeks & requirements.weeks and not section.is_identified
+            if not may_be_parallel and are_valid_weeks(weeks):
+                parsed_row = first.parsed_row._replace(requirements=requirements._replace(weeks=weeks))
                 merged_sections[key] = first._replace(rows=first.rows + section.rows, parsed_row=parsed_row)
                 break
     return list(merged_sections.values())
@@ -331,28 +363,26 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
     """
     merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
-        requirements = section.parsed_row.requirements or ANY
-        if not requirements.group and not section.crn:
+        requirements = section.requirements
+        if not section.is_identified:
             merged_sections[id(section)] = section
             continue
-        for variant in count():
+        for variant in count():  # as in `_merge_weeks`
             key = values_without_times(section), variant
             first = merged_sections.get(key)
             if first is None:
                 merged_sections[key] = section
                 break
-            previous_requirements = first.parsed_row.requirements or ANY
+            previous_requirements = first.requirements
             hours = sorted_hours(chain(meetings(previous_requirements.hours), meetings(requirements.hours)))
             if (hours, requirements.weeks) == (previous_requirements.hours, previous_requirements.weeks):
                 notes.add("equal", rows=[section.first_row])
                 merged_sections[key] = first._replace(rows=first.rows + section.rows)
                 break
+            # `Mo 8-10` in weeks 1-7 and `We 8-10` in weeks 8-14 stay apart, or both would be booked for 14 weeks.
             if are_valid_hours(hours) and are_similar_weeks(previous_requirements.weeks, requirements.weeks):
-                parsed_row = first.parsed_row._replace(
-                    requirements=requirements._replace(
-                        hours=hours, weeks=previous_requirements.weeks | requirements.weeks
-                    )
-                )
+                weeks = previous_requirements.weeks | requirements.weeks
+                parsed_row = first.parsed_row._replace(requirements=requirements._replace(hours=hours, weeks=weeks))
                 times_text = f"{first.times_text}; {section.times_text}"
                 merged_sections[key] = first._replace(
                     rows=first.rows + section.rows, parsed_row=parsed_row, times_text=times_text
@@ -366,6 +396,8 @@ def are_similar_weeks(weeks: Weeks, other: Weeks) -> bool:
 
     They may differ because holidays fall on different weekdays.
     """
-    return weeks == other or (
-        4 * (weeks & other).bit_count() >= 3 * (weeks | other).bit_count() and are_valid_weeks(weeks | other)
-    )
+    if weeks == other:
+        return True
+    common_weeks = weeks & other
+    all_weeks = weeks | other
+    return 4 * common_weeks.bit_count() >= 3 * all_weeks.bit_count() and are_valid_weeks(all_weeks)
