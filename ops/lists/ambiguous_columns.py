@@ -9,7 +9,7 @@ from typing import Final
 from ops.lists.faculty_lookup import FacultyResolver
 from ops.lists.files.diagnostics import Diagnostic
 from ops.lists.request_rows import ACCOUNTS, CRN, PROGRAM, SECTIONS, WEEKS
-from ops.lists.tables.cells import is_placeholder, parse_whole_number, word_set, words_in
+from ops.lists.tables.cells import parse_whole_number, word_set, words_in
 from ops.lists.tables.columns import (
     ADDED,
     DAYS,
@@ -23,9 +23,9 @@ from ops.lists.tables.columns import (
     SUGGESTED,
     UNTIL,
     Column,
-    cell_at,
     field_for_title,
     has_row_numbers,
+    stated_cells,
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import DetectedTable
@@ -64,7 +64,7 @@ def _ignored_columns(table: DetectedTable, titles: frozenset[str]) -> list[int]:
 
 
 def _filled_cells(table: DetectedTable, index: int) -> list[str]:
-    return [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
+    return list(stated_cells(table.rows, index))
 
 
 def detect_course_number_columns(table: DetectedTable) -> DetectedTable:
@@ -119,16 +119,20 @@ def choose_faculty_column(
         return any(faculties.find_id(cell) is not None for cell in set(_filled_cells(table, index)))
 
     index = table.column_index(FACULTY)
-    if index is not None and (has_faculty_names(index) or (has_default and not _filled_cells(table, index))):
+    if index is not None and has_faculty_names(index):
+        return table
+    if index is not None and has_default and not _filled_cells(table, index):  # every row gets the default
         return table
     is_explicit = is_explicit or index in table.fixed_roles
     if not is_explicit and not has_default:
         colleges = [other for other in _ignored_columns(table, _COLLEGE_TITLES) if other not in table.fixed_roles]
         colleges.sort(key=has_faculty_names, reverse=True)
-        has_sheets = any(faculties.find_id(sheet) is not None for sheet in {row.sheet or "" for row in table.rows})
+        sheets = {row.sheet or "" for row in table.rows}
+        has_sheets = any(faculties.find_id(sheet) is not None for sheet in sheets)
         if colleges and (index is not None or not has_sheets):
             table = table if index is None else table.with_field(index, IGNORED)
-            table, index = table.with_field(colleges[0], FACULTY), colleges[0]
+            index = colleges[0]
+            table = table.with_field(index, FACULTY)
     if index is None or has_faculty_names(index):
         return table
     title = truncate_for_message(table.columns[index].title) or str(index + 1)
@@ -161,23 +165,26 @@ def descriptive_columns(table: DetectedTable, *, includes_added: bool = False) -
     """Return the ignored columns that can tell rows apart: all except those that merely number the rows."""
     ids = id_columns(table)
     rows = [row for row in table.rows if row.sheet == table.rows[0].sheet]  # each sheet may count from 1
-    return [
-        index
-        for index in table.column_indexes(IGNORED)
-        if not ((index in ids or not table.columns[index].title) and has_row_numbers(rows, index, instead=()))
-        and (includes_added or table.fixed_roles.get(index) != SUGGESTED + ADDED)
-    ]
+    indexes = []
+    for index in table.column_indexes(IGNORED):
+        may_number_rows = index in ids or not table.columns[index].title
+        if may_number_rows and has_row_numbers(rows, index, instead=()):
+            continue
+        if includes_added or table.fixed_roles.get(index) != SUGGESTED + ADDED:
+            indexes.append(index)
+    return indexes
 
 
 def possible_course_columns(table: DetectedTable) -> Sequence[int]:
     """Return the ignored columns that might identify a course."""
-    return [
-        index
-        for index in descriptive_columns(table, includes_added=True)
-        if _MEETING_WORDS.isdisjoint(words_in(title := table.columns[index].title))
-        and field_for_title(title, SECTIONS) not in (WEEKS, HOURS, FROM, UNTIL, SEATS)
-        and index not in table.extra_column_indexes(ACCOUNTS)
-    ]
+    indexes = []
+    for index in descriptive_columns(table, includes_added=True):
+        title = table.columns[index].title
+        describes_meeting = not _MEETING_WORDS.isdisjoint(words_in(title))
+        holds_time_or_size = field_for_title(title, SECTIONS) in (WEEKS, HOURS, FROM, UNTIL, SEATS)
+        if not (describes_meeting or holds_time_or_size or index in table.extra_column_indexes(ACCOUNTS)):
+            indexes.append(index)
+    return indexes
 
 
 def find_days_column_without_times(table: DetectedTable) -> int | None:

@@ -47,7 +47,7 @@ class FacultyResolver:
         for parts in ([text], [part.strip() for part in _SEPARATORS.split(text) if part.strip()], split_labels(text)):
             if all(self.find_id(part) is not None for part in parts):
                 break
-        faculty_ids = {number for part in parts if (number := self.find_id(part)) is not None}
+        faculty_ids = {number for number in map(self.find_id, parts) if number is not None}
         return sorted(faculty_ids), [part for part in parts if self.find_id(part) is None]
 
     def find_new_faculties_and_typos(
@@ -65,7 +65,9 @@ class FacultyResolver:
         for text in sorted(unknown_names, key=lambda text: -unknown_names[text]):
             name = " ".join(clean_text(text).split())
             key = _normalize(text)
-            if key in existing_names or key in new or not is_name(name) or not any(map(str.isalpha, name)):
+            is_known = key in existing_names or key in new
+            is_valid = is_name(name) and any(map(str.isalpha, name))
+            if is_known or not is_valid:
                 continue
             known_names = {} if key in confirmed_keys or len(new) > _TYPO_CHECKS_MAX else existing_names | new
             closest = max(known_names, key=lambda other: _similarity(key, other), default=None)

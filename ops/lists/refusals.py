@@ -17,7 +17,6 @@ from ops.lists.files.tables import DecodedFile, Row
 from ops.lists.list_options import ListOptions
 from ops.lists.request_import import RequestImport
 from ops.lists.request_rows import DATES, DURATION, PROGRAM, REQUEST_COLUMNS, SECTIONS, WEEKDAYS
-from ops.lists.tables.cells import is_placeholder
 from ops.lists.tables.column_errors import COLUMN_ERRORS, add_column_table, refused_sheet
 from ops.lists.tables.columns import (
     DAYS,
@@ -26,9 +25,10 @@ from ops.lists.tables.columns import (
     HOURS,
     SEATS,
     UNTIL,
-    cell_at,
+    cells_at,
     field_for_title,
     find_header_row,
+    stated_cells,
     truncate_for_message,
 )
 from ops.lists.tables.table_detection import find_first_multi_cell_row, read_columns
@@ -76,21 +76,21 @@ def describe_refusal(error: InvalidImportFile, source: DecodedFile, options: Lis
 def _titles_and_columns(rows: Sequence[Row]) -> tuple[Sequence[str], Sequence[Sequence[str]]]:
     """Return the cells of the first row, and the filled cells of each column below it."""
     indexes = range(max(len(row.cells) for row in rows))
-    columns = [
-        [cell for row in rows[1:] or rows if not is_placeholder(cell := cell_at(row, index))] for index in indexes
-    ]
-    return [cell_at(rows[0], index) for index in indexes], columns
+    body = rows[1:] or rows
+    columns = [list(stated_cells(body, index)) for index in indexes]
+    return cells_at(rows[0], indexes), columns
+
+
+def _may_be_courses(cells: Sequence[str]) -> bool:
+    """Return whether a column holds more than times, or marks such as `X`."""
+    return any(len(cell) > 3 for cell in cells) and not are_mostly_times(cells)
 
 
 def _is_timetable_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
     """Return whether a table is a timetable with the courses in its cells, under days, times or rooms."""
     if any(map(str.isdigit, titles[0])) or not columns[0]:
         return False
-    headings = [
-        title
-        for title, cells in zip(titles[1:], columns[1:], strict=True)
-        if title and cells and not are_mostly_times(cells) and any(len(cell) > 3 for cell in cells)
-    ]
+    headings = [title for title, cells in zip(titles[1:], columns[1:], strict=True) if title and _may_be_courses(cells)]
     days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or are_mostly_dates([title])]
     times = [title for title in headings if are_mostly_times([title])]
     lists_times = not titles[0] or are_mostly_times(columns[0]) or are_weekday_cells(columns[0])
@@ -109,8 +109,7 @@ def with_checked_sheet_advice(result: RequestImport, read_all_sheets: Callable[[
         return replace(result, similar_sheets=())
     if trial.problems and not result.problems and not trial.unknown_faculties:
         return replace(result, similar_sheets=())
-    unclear_rows = [{(row.program, row.group, row.times_text) for row in one.skipped_rows} for one in (result, trial)]
-    if trial.problems or _contents(trial) != _contents(result) or unclear_rows[0] != unclear_rows[1]:
+    if trial.problems or _contents(trial) != _contents(result) or _unclear_rows(trial) != _unclear_rows(result):
         return result
     return replace(result, similar_sheets=(), notes=[note for note in result.notes if note.code != "similar_sheets"])
 
@@ -119,3 +118,7 @@ def _contents(result: RequestImport) -> Counter[object]:
     return Counter(
         (request.faculty_id, request.program, request.room_counts, request.fit) for request in result.requests
     )
+
+
+def _unclear_rows(result: RequestImport) -> set[tuple[str, str, str]]:
+    return {(row.program, row.group, row.times_text) for row in result.skipped_rows}

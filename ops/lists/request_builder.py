@@ -73,15 +73,7 @@ class RequestBuilder:
         self.accounts = AccountsReader(table, notes, options.details)
         self._id_columns = [*table.column_indexes(CRN), *table.extra_column_indexes(ROW_ID)]
         self._room_columns = table.extra_column_indexes(ROOM)
-        # A column such as `Location` that names none of the term's buildings holds campuses.
-        self._building_columns = [
-            index
-            for index in table.extra_column_indexes(BUILDING)
-            if any(map(rooms.has_building, table.distinct_cells(index)))
-            or extra_field_for_title(title := table.columns[index].title) == BUILDING
-            or (index in table.chosen_indexes and not is_place_title(title))
-            or not (is_place_title(title) or is_building_title(title))
-        ]
+        self._building_columns = list(filter(self._holds_buildings, table.extra_column_indexes(BUILDING)))
         self._rooms_of_row = cache_by_cells(
             [*self._building_columns, *self._room_columns],
             lambda row: rooms.room_ids([row], self._room_columns, self._building_columns),
@@ -98,6 +90,17 @@ class RequestBuilder:
         self._stated_fields = frozenset(stated | {"dates"} if has_dates else stated)
         self._stated_fields_with_seats = self._stated_fields | {"seats"}
         self.column_fields = self._stated_fields_with_seats if table.column_indexes(SEATS) else self._stated_fields
+
+    def _holds_buildings(self, index: int) -> bool:
+        """Return whether a column with the role `building` holds buildings, as opposed to campuses."""
+        title = self._table.columns[index].title
+        names_known_building = any(map(self._room_finder.has_building, self._table.distinct_cells(index)))
+        if names_known_building or extra_field_for_title(title) == BUILDING:
+            return True
+        if is_place_title(title):  # such as `Location`
+            return False
+        # If the title does not suggest the role, a user gave it.
+        return index in self._table.chosen_indexes or not is_building_title(title)
 
     def next_id(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> str:
         """Return the transaction id for some rows. Each call for equal rows returns another id."""
@@ -146,7 +149,7 @@ class RequestBuilder:
                 arguments.update(row.meaning.week_limits)
             name = section_name(self._row_parser.program(original), self._table.cell(original, GROUP))
             names.add((self._row_parser.faculty_id(original), name))
-            listed_weeks |= self._weeks_parser.listed_weeks(row) if (request.fit or ANY).hours else 0
+            listed_weeks |= self._weeks_parser.listed_weeks(row) if request.requirements.hours else 0
         is_short = is_short_event(Requirements(weeks=listed_weeks))
         return request._replace(
             meanings=(*sorted(kinds), short_digest(str(sorted(map(str, arguments))))),
@@ -175,13 +178,13 @@ class RequestBuilder:
 
     def instructor_cells(self, rows: Sequence[Row]) -> tuple[list[str], list[str]]:
         """Return the rows' cells with instructors' names, and those with their accounts."""
-        names, accounts = (
-            [cell_at(row, index) for index in self._table.extra_column_indexes(role) for row in rows]
-            for role in (INSTRUCTOR, ACCOUNTS)
-        )
+        names = self._extra_cells(rows, INSTRUCTOR)
         if given := self._options.rooms_and_instructors:
             names = [given[row.line][1] for row in rows]
-        return names, accounts
+        return names, self._extra_cells(rows, ACCOUNTS)
+
+    def _extra_cells(self, rows: Sequence[Row], role: str) -> list[str]:
+        return [cell_at(row, index) for index in self._table.extra_column_indexes(role) for row in rows]
 
     def unknown_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
         """Return the rooms that the rows name, but that the term lacks."""

@@ -13,7 +13,6 @@ from ops.lists.files.diagnostics import UNUSABLE_ANSWERS, Diagnostic
 from ops.lists.files.tables import SourceRow
 from ops.lists.tables.columns import Column
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -131,13 +130,12 @@ class RequestImport:
                 )
             return request
 
-        combined, combinable = (
-            [
-                CrossListing(list(map(with_room_preference, members)), with_room_preference(request))
-                for members, request in groups
-            ]
-            for groups in (self.combined_listings, self.combinable_listings)
-        )
+        def with_group_preferences(group: CrossListing) -> CrossListing:
+            members = list(map(with_room_preference, group.members))
+            return CrossListing(members, with_room_preference(group.request))
+
+        combined = list(map(with_group_preferences, self.combined_listings))
+        combinable = list(map(with_group_preferences, self.combinable_listings))
         requests = list(map(with_room_preference, self.requests))
         return replace(
             self, requests=requests, combined_listings=combined, combinable_listings=combinable, keeps_rooms=True
@@ -172,5 +170,5 @@ def with_named_room(request: ImportedRequest, rooms: Sequence[str]) -> ImportedR
 
 
 def with_first_preference(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:
-    requirements = request.fit or ANY
+    requirements = request.requirements
     return request._replace(fit=requirements._replace(wishes=tuple(dict.fromkeys((*rooms, *requirements.wishes)))))

@@ -47,6 +47,8 @@ from ops.lists.tables.columns import (
     SEATS,
     UNTIL,
     cell_at,
+    cells_at,
+    column_cells,
 )
 from ops.lists.tables.row_cleanup import is_total_label, join_merged_rows, total_row_subject, with_cell
 from ops.lists.tables.table_detection import DetectedTable, find_table
@@ -210,17 +212,17 @@ def without_rows_of_copied_sheets(table: DetectedTable, *, merges_sections: bool
     if len(sheets) < 2:
         return table
     ids = id_columns(table)
-    compared = [
-        index
-        for index, column in enumerate(table.columns)
-        if (column.field != IGNORED or (column.title and index not in ids))
-        and all(index in rows[0].file_columns for rows in sheets)
-    ]
+    compared = []
+    for index, column in enumerate(table.columns):
+        # A copy may number its rows differently, under `ID` or without a title.
+        has_content = column.field != IGNORED or (column.title and index not in ids)
+        if has_content and all(index in rows[0].file_columns for rows in sheets):
+            compared.append(index)
     notes = Diagnostics(table.notes)
     kept_rows = []
     earlier = Counter[tuple[str, ...]]()
     for rows in sheets:
-        keys = [tuple(cell_at(row, index) for index in compared) for row in rows]
+        keys = [tuple(cells_at(row, compared)) for row in rows]
         copies = earlier & Counter(keys)
         is_copy = 2 * copies.total() > min(len(rows), earlier.total())
         for row, key in zip(rows, keys, strict=True):
@@ -244,12 +246,13 @@ def without_totals(table: DetectedTable) -> DetectedTable:
             group_start = len(rows)
         labels = [cell_at(row, index) for index in table.column_indexes(FACULTY, CODE, PROGRAM)]
         subject = next((words for words in map(total_row_subject, labels) if words is not None), None)
-        if subject is None and not any(map(is_total_label, labels)):
-            rows.append(row)
-        elif any(map(is_total_label, labels)) or any(
-            _is_sum_of_rows(table, row, subject, rows_above)
-            for rows_above in (rows[group_start:], [other for other in rows if other.sheet == row.sheet])
-        ):
+        is_total = any(map(is_total_label, labels))
+        if not is_total and subject is not None:
+            # `Total Quality` may be a course, so its numbers must be the sums of its group or of its sheet.
+            group_rows = rows[group_start:]
+            sheet_rows = [other for other in rows if other.sheet == row.sheet]
+            is_total = any(_is_sum_of_rows(table, row, subject, above) for above in (group_rows, sheet_rows))
+        if is_total:
             notes.add("total", rows=[row])
             group_start = len(rows)
         else:
@@ -262,13 +265,13 @@ def _is_sum_of_rows(table: DetectedTable, row: Row, subject: str | None, rows_ab
 
     A single row may have the same numbers by chance, so the `subject` of the total must then name it.
     """
-    if len(rows_above) < 2 and subject not in {
-        " ".join(words_in(cell)) for other in rows_above for cell in other.cells
-    }:
-        return False
-    sums = [
-        total == sum(parse_whole_number(cell_at(other, index)) or 0 for other in rows_above)
-        for index in table.column_indexes(CLASSROOMS, LABS, SEATS)
-        if (total := parse_whole_number(cell_at(row, index)))
-    ]
-    return bool(sums) and all(sums)
+    if len(rows_above) < 2:
+        names = {" ".join(words_in(cell)) for other in rows_above for cell in other.cells}
+        if subject not in names:
+            return False
+    matches = []
+    for index in table.column_indexes(CLASSROOMS, LABS, SEATS):
+        if total := parse_whole_number(cell_at(row, index)):
+            sum_above = sum(parse_whole_number(cell) or 0 for cell in column_cells(rows_above, index))
+            matches.append(total == sum_above)
+    return bool(matches) and all(matches)

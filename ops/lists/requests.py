@@ -68,7 +68,7 @@ from ops.lists.times.date_columns import unused_date_warnings
 from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
 from ops.lists.times.schedule_columns import unused_days, unused_times
 from projections.rooms.domain.requested_dates import week_numbering_calendar
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import Requirements, section_name
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.import_options import RoomlessSection
@@ -214,7 +214,11 @@ def _build_requests(
     has_hours: bool,
 ) -> RequestImport:
     """Return an import with a request for each section. The caller adds the notes, which building may extend."""
-    requests, typed_times, source_rows, room_choices, unknown_rooms = [], {}, {}, {}, {}
+    requests = []
+    typed_times = {}
+    source_rows = {}
+    room_choices = {}
+    unknown_rooms = {}
     for section in sections:
         transaction_id = section.transaction_id or builder.next_id(section.rows, section.parsed_row)
         request = builder.build(section.rows, section.parsed_row, transaction_id)
@@ -295,7 +299,7 @@ def _parse_sections(
 
     dated_sections = []
     for section in separate_parallel_classes(sections, builder, schedule_of, times_parser, row_parser.notes):
-        requirements = section.parsed_row.requirements or ANY
+        requirements = section.requirements
         schedules = tuple(map(schedule_of, section.rows))
         has_term_start = term_start and any(map(times_parser.dates, section.rows))
         times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
@@ -317,7 +321,11 @@ def _has_section_in_several_rooms(sections: Sequence[ImportedSection], builder: 
     """Return whether rows that name different rooms make one request unless they are divided by room."""
     counts = Counter(section.key for section in sections)
     parts = [section._replace(rooms=()) for section in sections if section.rows[1:] or counts[section.key] > 1]
-    return any(len({builder.named_rooms([row]) for row in section.rows}) > 1 for section in merge_rows(parts))
+    for section in merge_rows(parts):
+        rooms = {builder.named_rooms([row]) for row in section.rows}
+        if len(rooms) > 1:
+            return True
+    return False
 
 
 def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
@@ -377,9 +385,13 @@ def _apply_cross_listings(
 def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
     """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
     left_out = [row for row in left_out if row.reasons[0].code != "unreadable_time"]
-    if 2 * sum(any(reason.code == "no_end" for reason in row.reasons) for row in left_out) > len(left_out):
+    if 2 * sum(map(_lacks_end, left_out)) > len(left_out):
         raise InvalidImportFile(Diagnostic("no_end"))
     if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
         return
     if left_out and all(_ONLY_TIMES.fullmatch(row.times_text) and row.reasons[0].code != "serial" for row in left_out):
         raise InvalidImportFile(Diagnostic("no_days", (truncate_for_message(left_out[0].times_text),)))
+
+
+def _lacks_end(row: SkippedRow) -> bool:
+    return any(reason.code == "no_end" for reason in row.reasons)

@@ -145,7 +145,7 @@ def read_rooms(
     table = without_skipped_rows(whole_table)
     kinds = {normalize_name(name): kind for name, kind in (kinds or {}).items()}
     parser = _RoomRowParser(table, kinds, FacultyResolver(faculties or {}), verbatim=verbatim)
-    entries = [entry for row in table.rows if (entry := parser.parse(row)) is not None]
+    entries = [entry for entry in map(parser.parse, table.rows) if entry is not None]
     parser.note_unknown_faculties()
     parser.note_unused_labs(entries)
     rooms = _mark_joined_rooms(_merge_duplicate_rooms(entries, parser), parser.notes)
@@ -249,7 +249,9 @@ class _RoomRowParser:
 
     def parse(self, row: Row) -> _ParsedRoomRow | None:
         """Return the room in a row, or None if the row is skipped or has an error."""
-        name, type_name, building = (self._cell_text(row, field) for field in (ROOM, TYPE, BUILDING))
+        name = self._cell_text(row, ROOM)
+        building = self._cell_text(row, BUILDING)
+        type_name = self._cell_text(row, TYPE)
         type_name = "" if is_placeholder(type_name) else type_name
         cell_errors = self._table.damaged_cells(row, ROOM, TYPE, BUILDING, SEATS)
         if self._is_verbatim:
@@ -342,10 +344,8 @@ class _RoomRowParser:
     def note_unknown_faculties(self) -> None:
         """Add one import note that lists all room owners that are not known faculties, rather than one note each."""
         if self._unknown_faculties:
-            unknown, known = (
-                truncate_for_message(", ".join(names))
-                for names in (self._unknown_faculties, self._faculties.names.values())
-            )
+            unknown = truncate_for_message(", ".join(self._unknown_faculties))
+            known = truncate_for_message(", ".join(self._faculties.names.values()))
             rows = sorted(chain(*self._unknown_faculties.values()), key=attrgetter("line"))
             self.notes.add("kept_for_none", unknown, known, rows=rows)
 

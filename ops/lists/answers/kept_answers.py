@@ -90,9 +90,8 @@ def read_with_answers(
     table_options, table_notes = _choose_table(source, options, known)
     reading = _read_with_table(read, options, table_options, table_notes, known)
     notes = _describe_answers(reading, options, known)
-    if options.saved_answers is None or (
-        not options.keeps_tables and any(role in _TABLE_ROLES for role in known.given_roles.values())
-    ):
+    needs_table = any(role in _TABLE_ROLES for role in known.given_roles.values())
+    if options.saved_answers is None or (needs_table and not options.keeps_tables):
         notes.insert(0, Diagnostic("answers_not_kept"))
     change = None
     if options.saved_answers is not None and reading.result.requests:
@@ -123,6 +122,10 @@ class _KnownAnswers(NamedTuple):
     @property
     def lacks_table(self) -> bool:
         return not self.found or any(not answers_of(self.found, faculty_id).table for faculty_id in self.faculty_ids)
+
+    def has_chosen_role(self, key: str) -> bool:
+        """Return whether a user chose a column's role in an earlier import, alone or with `--columns`."""
+        return any(each.columns or each.roles.get(key) for each in self.found)
 
 
 class _Reading(NamedTuple):
@@ -185,7 +188,8 @@ def _choose_table(
         column_names = {key: header.name_of(key) for key in header.keys}
         options_to_read, notes = with_kept_table(source, options_to_read, kept.table, column_names)
     earlier_tables = [identifying_roles(earlier.table), *earlier.earlier_tables]
-    if notes or (known.lacks_table and (known.found or known.given_roles or options.columns)):
+    may_override_titles = known.found or known.given_roles or options.columns
+    if notes or (known.lacks_table and may_override_titles):
         # Without a table, an earlier import followed the titles and the kept answers.
         plain = replace(options, columns=None)
         for variant in (with_roles(plain, header, earlier, {}), plain):
@@ -201,25 +205,33 @@ def _read_with_table(
     known: _KnownAnswers,
 ) -> _Reading:
     """Read a list with the chosen table or, if that proves to be another list's, by its titles."""
-    found, kept, given_roles, disputed_keys = known.found, known.kept, known.given_roles, known.disputed_keys
+    kept = known.kept
+    given_roles = known.given_roles
+    disputed_keys = known.disputed_keys
     result = read(options_to_read)
-    is_other_list = not found
+    is_other_list = not known.found
     # A guessed table protects the bookings that it made, so it must not stop a list that has none.
     is_new_list = bool(known.earlier.table) and not has_bookings(result, options.details)
     if is_new_list:
-        disputed_keys = [key for key in disputed_keys if any(each.columns or each.roles.get(key) for each in found)]
+        disputed_keys = [key for key in disputed_keys if known.has_chosen_role(key)]
     if unused := [note.values[0] for note in notes if note.code == "unused_column"]:
         with suppress(InvalidImportFile):
-            by_titles = read(title_options := with_roles(options, known.header, kept, given_roles))
+            title_options = with_roles(options, known.header, kept, given_roles)
+            by_titles = read(title_options)
             merges_sections = merges_new_sections(result, by_titles, options.details)
             # The table is a similar list's if this one was booked by its titles, as before format level 5.
             is_booked_by_titles = count_booked(by_titles, options.details) > count_booked(result, options.details)
             needs_column = merges_sections or adds_sections_to_other_list(result, by_titles, options.details)
-            if is_other_list := is_booked_by_titles or (is_new_list and needs_column):
-                result, options_to_read, kept, notes = by_titles, title_options, kept._replace(table={}), []
+            is_other_list = is_booked_by_titles or (is_new_list and needs_column)
+            if is_other_list:
+                result = by_titles
+                options_to_read = title_options
+                kept = kept._replace(table={})
+                notes = []
             elif merges_sections:
                 notes = [*notes, Diagnostic("merged_sections", (", ".join(unused),))]
-    result = result if kept.table or kept.columns or any(kept.roles.values()) else _with_name_note(result)
+    if not (kept.table or kept.columns or any(kept.roles.values())):
+        result = _with_name_note(result)
     result = replace(result, answer_notes=[*notes, *result.answer_notes])
 
     # A role that is given again has passed from its missing column to another, as after a change of title.
@@ -236,7 +248,8 @@ def _read_with_table(
 def _describe_answers(reading: _Reading, options: ListOptions, known: _KnownAnswers) -> list[Diagnostic]:
     """Return the notes on how the kept answers were used."""
     header, answers, given_roles = known.header, known.answers, known.given_roles
-    result, kept, notes = reading.result, reading.kept, [*reading.result.answer_notes]
+    result, kept = reading.result, reading.kept
+    notes = list(result.answer_notes)
     # If every row still has its booking's name, only a similar list had these columns.
     is_booked = count_booked(result, options.details) == len(result.requests)
     guessed_keys = [key for key in reading.missing_roles if not kept.roles[key]]
@@ -248,7 +261,8 @@ def _describe_answers(reading: _Reading, options: ListOptions, known: _KnownAnsw
     )
     if present := options.kept_meanings:
         notes.append(Diagnostic("kept_meanings", (", ".join(dict.fromkeys(name for name, _, _ in present)),)))
-    if (ADDED in kept.table.values() or kept.columns or any(kept.roles.values())) and not options.columns:
+    overrides_titles = ADDED in kept.table.values() or kept.columns or any(kept.roles.values())
+    if overrides_titles and not options.columns:
         notes.append(Diagnostic("kept_columns"))
     disputed_names = [header.name_of(key) for key in reading.disputed_keys if key not in given_roles]
     if disputed_names and not (options.columns or answers.forgets):
@@ -304,9 +318,10 @@ def _decide_what_to_keep(
         if not any(answers):  # a list that could be imported without a table still can
             return None
         raise InvalidImportFile(Diagnostic("many_meanings", (str(MEANINGS_MAX), str(ANSWERS_BYTES_MAX // 1_000))))
-    if any(change == each.record for each in found) or not (found or has_answers(change) or change.tables):
-        return None
-    return change
+    is_unchanged = any(change == each.record for each in found)
+    # An empty record is needed only to drop the answers that were found.
+    is_needed = found or has_answers(change) or change.tables
+    return change if is_needed and not is_unchanged else None
 
 
 def _with_name_note(result: RequestImport) -> RequestImport:

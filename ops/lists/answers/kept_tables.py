@@ -90,10 +90,14 @@ def with_kept_table(
     for key in filter(suggestions.get, new_keys):
         role = suggestions[key]
         if role not in _IDENTIFYING_ROLES:
-            is_used = role != IGNORED and (
-                role not in present_roles or role in _CUMULATIVE_ROLES or table.get(key) == ""
-            )
-        elif is_used := role in gone.values():  # it takes the missing column's place in the name
+            # A new `Capacity` beside `Enrolled` must not change the size of every booking.
+            repeats_role = role in present_roles and role not in _CUMULATIVE_ROLES
+            was_empty = table.get(key) == ""
+            is_used = role != IGNORED and (was_empty or not repeats_role)
+        elif role not in gone.values():  # it would rename the sections
+            is_used = False
+        else:  # it takes the missing column's place in the name
+            is_used = True
             predecessor = next(old for old in gone if gone[old] == role)
             order.insert(order.index(predecessor), key)
             del gone[predecessor]
@@ -109,7 +113,7 @@ def count_booked(result: RequestImport, details: TermDetails) -> int:
 
 def has_bookings(result: RequestImport, details: TermDetails) -> bool:
     """Return whether a list has been imported into the term, whatever its rows were called then."""
-    times = [request.fit for request in result.requests if request.fit and request.fit.hours]
+    times = [request.requirements for request in result.requests if request.requirements.hours]
     has_only_exams = bool(times) and all(map(is_short_event, times))
     return any((request.faculty_id, has_only_exams) in details.booked_lists for request in result.requests)
 
@@ -129,7 +133,8 @@ def adds_sections_to_other_list(by_table: RequestImport, by_titles: RequestImpor
 
     The column may tell nothing apart until a course gets its second section, when it is too late to use it.
     """
-    has_group, had_group = (any(column.field == GROUP for column in each.columns) for each in (by_titles, by_table))
+    has_group = any(column.field == GROUP for column in by_titles.columns)
+    had_group = any(column.field == GROUP for column in by_table.columns)
     booked_faculties = {faculty_id for faculty_id, _ in details.listed_sections}
     return has_group and not had_group and any(each.faculty_id in booked_faculties for each in by_table.requests)
 
@@ -137,7 +142,11 @@ def adds_sections_to_other_list(by_table: RequestImport, by_titles: RequestImpor
 def find_former_keys(
     source: DecodedFile, options: ListOptions, table: DetectedTable, *, has_hours: bool
 ) -> Mapping[SourceRow, Sequence[tuple[int, str]]]:
-    """Return each row's `ImportedRequest.former_keys`."""
+    """Return the faculty id and name that each row has under the list's earlier tables of columns.
+
+    If `Title` was part of the name, `BIO 101` must still find the booking `BIO 101 Biology`. A row without meeting
+    times has its transaction id instead of a name.
+    """
     keys = defaultdict[SourceRow, list[tuple[int, str]]](list)
     current = identifying_roles(roles_to_keep(table)) if options.earlier_tables else ()
     for earlier in options.earlier_tables:
@@ -167,7 +176,9 @@ def with_new_names(
     former_keys: Mapping[SourceRow, Sequence[tuple[int, str]]],
 ) -> TermDetails:
     """Return a term's details such that renamed sections are combined and divided as their bookings are."""
-    combined, listed, parts = {*details.cross_listed_sections}, {**details.listed_bookings}, {**details.booked_parts}
+    combined = set(details.cross_listed_sections)
+    listed = dict(details.listed_bookings)
+    parts = dict(details.booked_parts)
     for row in table.rows:
         name = section_name(parser.program(row), table.cell(row, GROUP))
         for faculty_id, former_name in former_keys.get(table.source_rows(row)[0], ()):

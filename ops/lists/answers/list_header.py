@@ -87,7 +87,10 @@ class ListHeader:
         roles = dict(zip_longest(keys, record.columns.split(",")[: len(keys)], fillvalue=""))
         if not record.tables:
             roles |= {key: UNUSED_OR_STATUS for key, role in roles.items() if role == IGNORED}
-        tables = [tuple((keys[index], role) for index, role in table if index < len(keys)) for table in record.tables]
+        tables = []
+        for stored_table in record.tables:
+            table = tuple((keys[index], role) for index, role in stored_table if index < len(keys))
+            tables.append(table)
         meanings = [ValueMeaning(new_names.get(name, name), value, meaning) for name, value, meaning in record.meanings]
         return KeptAnswers(record, "", roles, meanings, dict(*tables[:1]), tables[1:])
 
@@ -111,7 +114,10 @@ class ListHeader:
         needed = {*self.keys, *answered, *roles, *kept.table}
         keys = [key for key in self._columns_by_key if key in needed]
         indexes = {key: index for index, key in enumerate(keys)}
-        stored_tables = tuple(tuple((indexes[key], role) for key, role in table if key in indexes) for table in tables)
+        stored_tables = []
+        for table in tables:
+            stored_table = tuple((indexes[key], role) for key, role in table if key in indexes)
+            stored_tables.append(stored_table)
         titles = [self._columns_by_key[key].title for key in keys]
         names = dict(zip(keys, name_columns(titles), strict=True))
         return record._replace(
@@ -122,7 +128,7 @@ class ListHeader:
                 if value_key(column) in answered
             ),
             titles=tuple(titles),
-            tables=stored_tables if any(tables) else (),
+            tables=tuple(stored_tables) if any(tables) else (),
         )
 
 

@@ -166,12 +166,14 @@ def _count_values(
         if has_unknown_rooms and not is_answered:
             counts = [(text, count) for text, count in counts if text in unknown_rooms]
         if is_unused and not is_answered:  # a column of ids has a value for every row
-            counts, omitted_count = counts[:LISTED_MAX], len(counts[LISTED_MAX:])
+            omitted_count = len(counts[LISTED_MAX:])
+            counts = counts[:LISTED_MAX]
         for text, count in counts:
             key = value_key(text)
             meaning = meanings.meaning_of(index, text)
             is_unclear = meaning == UNDECIDED or (may_be_unclear and key in quoted)
-            is_understood = has_marks and (not text or (holds_times and mentions_time(text)))
+            is_time = holds_times and mentions_time(text)
+            is_understood = has_marks and (not text or is_time)
             if is_unclear or meaning != NOTHING or not is_understood:
                 value = values.get((key, meaning), CountedValue(text, 0, meaning, is_unclear))
                 values[key, meaning] = value._replace(cell_count=value.cell_count + count)
