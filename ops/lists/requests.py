@@ -1,9 +1,7 @@
-"""Import room requests from a file, one request per row."""
+"""Read a list of requests: decode the file, find its table, read its sections, and build a request for each."""
 
 from __future__ import annotations
 
-import re
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -17,7 +15,6 @@ from ops.lists.answers.kept_answers import read_with_answers
 from ops.lists.answers.kept_tables import find_former_keys, roles_to_keep, with_new_names
 from ops.lists.answers.meanings import Answers
 from ops.lists.answers.summary import ColumnTable, summarize_columns
-from ops.lists.courses.booked_parts import divide_by_room, divide_like_bookings
 from ops.lists.courses.cross_listing import (
     SectionGroup,
     build_combined_request,
@@ -26,12 +23,10 @@ from ops.lists.courses.cross_listing import (
     is_clash,
     separate_parallel_groups,
 )
-from ops.lists.courses.legacy_ids import rows_of_older_releases, table_of_older_releases, with_older_release_ids
 from ops.lists.courses.named_rooms import RoomFinder
-from ops.lists.courses.overlapping_rows import merge_overlaps, separate_parallel_classes
 from ops.lists.courses.roomless_rows import DESCRIPTIVE_WORDS, rows_that_need_rooms
-from ops.lists.courses.section_dates import RowSchedule, with_exact_dates
-from ops.lists.courses.sections import ImportedSection, SkippedRow, merge_rows, read_sections
+from ops.lists.courses.section_reader import SectionReader
+from ops.lists.courses.sections import ImportedSection, SkippedRow
 from ops.lists.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, Row, SourceRow, read_candidate_tables
 from ops.lists.list_options import ListOptions
@@ -54,27 +49,21 @@ from ops.lists.request_rows import (
 from ops.lists.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from ops.lists.request_table import find_request_table
 from ops.lists.tables.columns import (
-    DAYS,
     FROM,
     HOURS,
     ROOM,
-    cache_by_cells,
-    truncate_for_message,
 )
 from ops.lists.tables.result_columns import TITLES, split_result_columns, with_preferred_rooms
 from ops.lists.tables.table_detection import ALL_SHEETS, DetectedTable, find_table
-from ops.lists.times.date_cells import RowDates
 from ops.lists.times.date_columns import unused_date_warnings
-from ops.lists.times.meeting_rows import RowTimesParser, RowWeeksParser
-from ops.lists.times.schedule_columns import unused_days, unused_times
-from projections.rooms.domain.requested_dates import week_numbering_calendar
-from projections.rooms.domain.requirements import Requirements, section_name
+from ops.lists.times.meeting_rows import RowTimesParser
+from ops.lists.times.schedule_columns import unused_times
+from projections.rooms.domain.requirements import section_name
 from projections.rooms.planning.changed_rows import listed_section_names
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.import_options import RoomlessSection
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 
-_ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|noon|\b(?:a|to|bis)\b)+", re.IGNORECASE)
 _RELEVANT_WORDS: Final = SECTIONS.all_words | DESCRIPTIVE_WORDS
 
 
@@ -127,7 +116,7 @@ def _read_source(
     if table.rows and not rows:
         raise InvalidImportFile(Diagnostic("all_roomless"))
     if has_hours:
-        sections, left_out = _parse_sections(table, rows, row_parser, times_parser, builder, options)
+        sections, left_out = SectionReader(table, options, row_parser, times_parser, builder).read(rows)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
     else:
@@ -250,89 +239,6 @@ def _build_requests(
     )
 
 
-def _parse_sections(
-    table: DetectedTable,
-    rows: Sequence[Row],
-    row_parser: RequestRowParser,
-    times_parser: RowTimesParser,
-    builder: RequestBuilder,
-    options: ListOptions,
-) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
-    """Return the sections that the `rows` of a table with meeting times make, and the excluded rows."""
-    first_day, calendar = options.first_day, options.details.calendar
-    weeks_parser = RowWeeksParser(table, first_day, calendar)
-    row_parser.notes.extend(times_parser.import_notes())
-    row_parser.notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
-    row_parser.notes.extend(unused_days(table, times_parser))
-
-    def divide(parsed_rows: list[ImportedSection], options: ListOptions = options) -> list[ImportedSection]:
-        parsed_rows = divide_like_bookings(parsed_rows, options.details.booked_parts, builder.column_fields)
-        return divide_by_room(parsed_rows, builder.named_rooms, options)
-
-    read = partial(read_sections, apart=options.apart, divide=divide)
-    sections, left_out = read(table, rows, times_parser, weeks_parser, row_parser)
-    if not sections:
-        _refuse_missing_column(table, left_out)
-    merged_rows: Sequence[Row] = ()
-    if not options.apart:
-        sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
-    if legacy_rows := rows_of_older_releases(table, rows, merged_rows, times_parser, row_parser):
-        # A second parser keeps the notes on these rows out of the result.
-        parser = RequestRowParser(table, options.faculties, options.faculty_id, options.details.timed_programs)
-        legacy_table, legacy_times = table, times_parser
-        if table.legacy_fields:
-            legacy_table = table_of_older_releases(table)
-            legacy_times = RowTimesParser(legacy_table, first_day, options.duration, calendar)
-        if not _has_section_in_several_rooms(sections, builder):  # those releases did not divide such a list
-            read = partial(read, divide=partial(divide, options=replace(options, by_room=False)))
-        legacy_sections, _ = read(legacy_table, legacy_rows, legacy_times, weeks_parser, parser)
-        sections = with_older_release_ids(sections, legacy_sections, builder)
-    term_start = str(first_day or "") if calendar is None else ""
-    calendar = week_numbering_calendar(Requirements(term_start=term_start), calendar)
-    exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
-    weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
-    parse_schedule = partial(_parse_row_schedule, times_parser=times_parser, weeks_parser=weeks_parser)
-    cached_schedule = cache_by_cells([*times_parser.indexes, *table.column_indexes(WEEKS)], parse_schedule)
-
-    def schedule_of(row: Row) -> RowSchedule:
-        return parse_schedule(row) if row.meaning.week_limits else cached_schedule(row)
-
-    dated_sections = []
-    for section in separate_parallel_classes(sections, builder, schedule_of, times_parser, row_parser.notes):
-        requirements = section.requirements
-        schedules = tuple(map(schedule_of, section.rows))
-        has_term_start = term_start and any(map(times_parser.dates, section.rows))
-        times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
-        times, is_exact = exact_dates(times, schedules)
-        if not is_exact:
-            row_parser.notes.add("widened_dates", rows=section.rows[:1])
-        if times.has_extended_fields:
-            requirements = times._replace(
-                seats=requirements.seats, needs=requirements.needs, wishes=requirements.wishes, group=requirements.group
-            )
-        requirements = builder.accounts.assign_by_row(requirements, section.rows, schedules, calendar)
-        if requirements.has_extended_fields:
-            section = section._replace(parsed_row=section.parsed_row._replace(requirements=requirements))
-        dated_sections.append(section)
-    return dated_sections, left_out
-
-
-def _has_section_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> bool:
-    """Return whether rows that name different rooms make one request unless they are divided by room."""
-    counts = Counter(section.key for section in sections)
-    parts = [section._replace(rooms=()) for section in sections if section.rows[1:] or counts[section.key] > 1]
-    for section in merge_rows(parts):
-        rooms = {builder.named_rooms([row]) for row in section.rows}
-        if len(rooms) > 1:
-            return True
-    return False
-
-
-def _parse_row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
-    hours = times_parser.hours(row)
-    return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
-
-
 def _note_lost_times(
     source: DecodedFile, options: ListOptions, sections: Sequence[ImportedSection], notes: Diagnostics
 ) -> None:
@@ -380,18 +286,3 @@ def _apply_cross_listings(
             room_choices[request.transaction_id] = rooms
     result = replace(result, combinable_listings=combinable, clashes=frozenset(clashes), room_choices=room_choices)
     return result.with_combined_sections(combined)
-
-
-def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
-    """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
-    left_out = [row for row in left_out if row.reasons[0].code != "unreadable_time"]
-    if 2 * sum(map(_lacks_end, left_out)) > len(left_out):
-        raise InvalidImportFile(Diagnostic("no_end"))
-    if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
-        return
-    if left_out and all(_ONLY_TIMES.fullmatch(row.times_text) and row.reasons[0].code != "serial" for row in left_out):
-        raise InvalidImportFile(Diagnostic("no_days", (truncate_for_message(left_out[0].times_text),)))
-
-
-def _lacks_end(row: SkippedRow) -> bool:
-    return any(reason.code == "no_end" for reason in row.reasons)

@@ -94,9 +94,6 @@ class ImportedSection(NamedTuple):
         """Whether it has a section or a registration number. Otherwise two rows of a course may be two classes."""
         return bool(self.requirements.group or self.crn)
 
-    def with_requirements(self, requirements: Requirements) -> ImportedSection:
-        return self._replace(parsed_row=self.parsed_row._replace(requirements=requirements))
-
 
 class SkippedRow(NamedTuple):
     """A row that is excluded from the import, with its original cell text and the reasons (`reasons`).
