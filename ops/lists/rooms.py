@@ -39,7 +39,6 @@ from ops.lists.tables.columns import (
 from ops.lists.tables.row_cleanup import is_total_label
 from ops.lists.tables.table_detection import DetectedTable, find_table, read_columns
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.directory.format_levels import TABLES_LEVEL
 from projections.rooms.directory.import_answers import ANSWERS_BYTES_MAX, MEANINGS_MAX, ROOM_LISTS, are_within_limits
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import (
@@ -114,7 +113,7 @@ def read_rooms(
     roles = {value_key(name): role for name, role in answers.roles}
     header = None
     earlier = KeptAnswers()
-    if directory is not None and directory.format_level >= TABLES_LEVEL:
+    if directory is not None and directory.allows_column_tables:
         header = ListHeader(source, sheets, ROOMS)
         records = [record for record in directory.import_answers if ROOM_LISTS in record.faculty_ids]
         if best := max(filter(header.similarity, records), key=header.similarity, default=None):

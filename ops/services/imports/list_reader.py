@@ -19,7 +19,6 @@ from ops.services.imports.log_access import ImportLog
 from ops.services.imports.own_export import OwnExport, find_own_export, read_export_rows
 from ops.services.imports.term_for_import import term_details
 from projections.rooms.directory.events import ImportAnswersSaved
-from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL, TABLES_LEVEL
 from projections.rooms.history.store import RequestHistory
 
 
@@ -50,10 +49,18 @@ class ListReader(NamedTuple):
         history: RequestHistory | None, config: ClusterConfig | None, term: str, list_name: str | None = ""
     ) -> ListReader:
         """Return the reader of a term. `config` is needed unless the history has the term."""
-        level = 0 if history is None else history.directory.format_level
-        saved_answers = history.directory.import_answers if history is not None and level >= POSITIONS_LEVEL else None
         details = term_details(history, config, term, list_name)
-        return ListReader(term, details, saved_answers, level >= SETTINGS_LEVEL, level >= TABLES_LEVEL, list_name or "")
+        if history is None:
+            return ListReader(term, details, saved_answers=None, keeps_titles=False, list_name=list_name or "")
+        directory = history.directory
+        return ListReader(
+            term,
+            details,
+            saved_answers=directory.import_answers if directory.allows_import_answers else None,
+            keeps_titles=directory.allows_answers_by_title,
+            keeps_tables=directory.allows_column_tables,
+            list_name=list_name or "",
+        )
 
     def with_log(self, log: ImportLog) -> ListReader:
         """Return a reader that recognizes the term's own exports. Other files cause no query."""

@@ -103,6 +103,21 @@ class Directory:
         """Whether a booking with a headcount may take as many rooms as seat it."""
         return self.format_level >= SIXTH_LEVEL
 
+    @property
+    def allows_import_answers(self) -> bool:
+        """Whether the log may keep a user's answers about a list."""
+        return self.format_level >= POSITIONS_LEVEL
+
+    @property
+    def allows_answers_by_title(self) -> bool:
+        """Whether import answers may be kept with their list's titles."""
+        return self.format_level >= SETTINGS_LEVEL
+
+    @property
+    def allows_column_tables(self) -> bool:
+        """Whether the log may keep a list's whole table of columns, and the answers for room lists."""
+        return self.format_level >= TABLES_LEVEL
+
     def time_zone_at(self, seq: int) -> str | None:
         """Return the zone in which event `seq` was decided, or None if the log does not record it."""
         for end_seq, zone in self.earlier_time_zones:
