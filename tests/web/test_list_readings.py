@@ -8,6 +8,7 @@ import pytest
 
 from nodes.rooms.principals import OPERATOR
 from ops.lists import requests
+from ops.lists.courses import section_reader
 from ops.lists.rooms import read_rooms
 from ops.services.imports.list_reader import ListReader
 from ops.services.imports.section_import import SectionsToImport, _read_file
@@ -22,7 +23,7 @@ LIST = "Course,Section,Hours,Room\nArt,A,Mo 8-10,A-1\nArt,A,We 8-10,A-2\n"
 
 @pytest.fixture
 def readings():
-    with patch.object(requests, "read_sections", wraps=requests.read_sections) as spy:
+    with patch.object(section_reader, "read_sections", wraps=section_reader.read_sections) as spy:
         yield spy
 
 

@@ -8,6 +8,7 @@ from unittest.mock import patch
 import pytest
 
 from ops.lists import requests
+from ops.lists.courses import section_reader
 from ops.lists.list_options import ListOptions
 from ops.services.imports.list_import import with_list_choices
 from ops.services.imports.term_for_import import term_details
@@ -69,7 +70,7 @@ def test_keeping_rooms_changes_no_id_if_only_an_online_row_differs():
 
 @pytest.mark.slow
 def test_command_reads_a_list_once():
-    with opened_campus(), patch.object(requests, "read_sections", wraps=requests.read_sections) as readings:
+    with opened_campus(), patch.object(section_reader, "read_sections", wraps=section_reader.read_sections) as readings:
         Path("list.csv").write_text(f"{HEADER}Art,A,Mo 8-10,Small\nArt,A,We 8-10,Large\n")
         for night, options in enumerate((["--keep-rooms"], ["--keep-rooms", "--cross-listed"], []), 1):
             assert run_command("import", "list.csv", "--faculty", "1", "--yes", *options).status == 0
