@@ -19,6 +19,7 @@ from ops.services.imports.room_history import is_by_import, read_room_sources
 from ops.services.outside_accounts import university_domains
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.commands import Reserve
+from projections.rooms.directory.format_levels import POSITIONS_LEVEL, SETTINGS_LEVEL
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -52,8 +53,8 @@ def term_details(
             configured_calendars(config).get(term),
             configured_catalog(config),
             time_zone=configured_zone(),
-            stores_accounts=allows_accounts,
-            stores_assignments=allows_assignments,
+            stores_accounts=format_level >= POSITIONS_LEVEL,
+            stores_assignments=format_level >= SETTINGS_LEVEL,
             account_domains=university_domains(config),
         )
     cross_listed = set[str]()
