@@ -6,6 +6,7 @@ import pytest
 
 from tests.laws.campus import TERM
 from tests.unit.rooms.planning.office import day
+from tests.unit.rooms.planning.registrar import Registrar
 
 HEADER = "Faculty,Id,Course,Section,Students,Hours,Weeks\n"
 OTHER_ROW = "1,,Law,9,20,Fr 8-10,\n"
@@ -98,3 +99,12 @@ def test_row_whose_value_gets_a_meaning(office, hours):
     office.send("Art,1,20,Mo 8-10,XY\n", header=header)
     release_all_but_law(office)
     assert_not_revived(office, f"Art,1,20,{hours},XY\n", "--value", "Format:XY=weeks:4,6", header=header)
+
+
+def test_changed_row_of_an_earlier_release():
+    registrar = Registrar()
+    registrar.send_as_released("Art,1,20,Mo 8-10,")
+    registrar.preview("Art,1,20,Mo 8-10,")
+    registrar.release(0)
+    registrar.send("Art,1,25,Mo 8-10,")
+    assert registrar.count("Reserved") == 1
