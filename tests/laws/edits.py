@@ -88,14 +88,20 @@ class Edits:
     def record_list(self, change):
         self._follow_into_new_weeks(change)
         weeks = _weeks_of(change.facts_after)
+        replaced = {fact[:3] for fact in self.added}
         for fact in list(self.added):
             is_overridden = fact not in change.facts_after and (fact.section, fact.week) in weeks
             if is_overridden or _is_stated(change, fact):
                 del self.added[fact]
         edited = {fact[:3] for fact in self.added}
         for fact in list(self.removed):
-            # Only a meeting can be removed without another value in its place.
-            has_ended = _is_week_as_listed(change, fact) if fact.aspect == TIME else fact[:3] not in edited
+            if fact.aspect == TIME:
+                has_ended = _is_week_as_listed(change, fact)
+            elif fact[:3] in replaced:
+                has_ended = fact[:3] not in edited
+            else:  # the edit added no fact, because another meeting of that week had its value already
+                is_listed = fact.section in change.sent_list.sections
+                has_ended = is_listed and fact.aspect not in change.deviations(fact.section)
             if has_ended:
                 del self.removed[fact]
         self.decided -= {section for section in self.decided if _is_taken_over(change, section)}

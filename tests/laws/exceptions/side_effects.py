@@ -138,7 +138,7 @@ def _(case):
     return case.subject[:2] in [difference[:2] for difference in differences(old, new)]
 
 
-@allows("past", "a class that returns to Today has its past meetings again, without a room")
+@allows("past cancelled", "a class that returns to Today has its past meetings again, without a room")
 def _(case):
     old, new = ({each for each in side if each.day == case.subject.day} for side in (case.before, case.after))
     old, new = ({each for each in side if each.has_ended(case.story.now)} for side in (old, new))
