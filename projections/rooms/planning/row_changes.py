@@ -215,6 +215,8 @@ class RowMerger:
         current = Origin.of(booking.outcome.fit)
         imported = booking.origin
         fields = set(self._differing_times(self._regular_times(booking), imported.times, booking))
+        if HOURS in fields and not (self.has_coming_meetings(booking) or self.meetings(imported.times, booking)):
+            fields.remove(HOURS)  # the class is over at both the imported and the edited hours
         if DATES in fields and not _is_series(current.times):
             fields.add(HOURS)
         if current.seats != imported.seats or self._has_enrollment_for_some_dates(booking):
@@ -251,7 +253,10 @@ class RowMerger:
         if DATES in differing and not _is_series(stated_times(booking.outcome.fit)):
             differing.append(HOURS)
         if edits := self.meeting_edits(booking, row):
-            differing = [field for field in differing if field not in (HOURS, DATES)]
+            # A series takes new hours even if no coming meeting has them. Its old ones would pass for an edit by hand.
+            has_new_pattern = HOURS in fields and HOURS in differing and is_weekly(booking.outcome.fit.times)
+            if not has_new_pattern:
+                differing = [field for field in differing if field not in (HOURS, DATES)]
             listed = edits.meetings_of(self._row_times(row, booking, booking.origin.times))
             if edits.merge(listed) != edits.booked:
                 differing += [HOURS, DATES]
