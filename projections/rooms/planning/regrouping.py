@@ -208,7 +208,10 @@ class Regrouping:
                 absent_sections += self.absent_members[booking]
         first, booking = rows[0], bookings[0]
         may_amend = len(bookings) == 1 and not is_unclear and not self._continued[booking.outcome.seq]
-        if may_amend and len(rows) == 1 and self._sections[first] == self._sections[booking]:
+        # A cross-listed class changes its faculty with its first member, even if the list lacks the former faculty.
+        is_transferred = first.names == booking.names and first.request.faculty_id != booking.request.faculty_id
+        is_same_class = is_transferred or self._sections[first] == self._sections[booking]
+        if may_amend and len(rows) == 1 and is_same_class:
             first.booking = booking
         elif may_amend and _are_one_class(rows, booking):
             for row in rows:
