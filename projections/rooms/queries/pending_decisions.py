@@ -13,7 +13,7 @@ from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.instructors import taught_meetings
-from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import times_by_enrollment
 from projections.rooms.domain.requirements import Requirements
@@ -104,7 +104,7 @@ def pending_decisions(
         return PendingDecisions()
     remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
-    candidates = [_build_denied_section(history.booking(row)) for row in open_denials(history, term)]
+    candidates = list(_denied_sections(history, term, remaining_times))
     crowded = {
         booking.number: _build_crowded_exam(booking, unseated, availability)
         for booking, unseated in query.bookings_above_headcount(remaining_times)
@@ -147,6 +147,18 @@ def pending_decisions(
         )
     )
     return PendingDecisions(tuple(sections), tuple(_pending_closures(query, today, remaining_times)))
+
+
+def _denied_sections(history: RequestHistory, term: str, remaining_times: Times) -> Iterator[PendingSection]:
+    trace = DenialTrace(_requests_that_may_replace_denials(history, term))
+    denials = [history.booking(row) for row in sorted(trace.open_rows)]
+    # A denial that an undo has reopened does not get back the meetings that ended earlier that day.
+    has_reopened = any(denial.number in trace.successors for denial in denials)
+    superseded = trace.superseded_meetings() if has_reopened else {}
+    for denial in denials:
+        section = _build_denied_section(denial)
+        if section.when.times.overlaps(remaining_times - superseded.get(denial.row, NEVER)):
+            yield section
 
 
 def _choose_free_rooms(
