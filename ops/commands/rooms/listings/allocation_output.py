@@ -23,6 +23,7 @@ from ops.services.bookings.placement_fields import (
     placement_fields,
 )
 from ops.services.listings import AllocationFilter
+from ops.text.dates import weekly_hours
 from ops.text.formatting import format_timestamp
 from ops.text.output_formats import JSON, TABLE, XLSX
 from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
@@ -30,7 +31,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import get_translations
 from projections.rooms.audit.term_filter import TermFilter
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.meeting_times import format_hours_compactly, parse_meeting_times
+from projections.rooms.domain.meeting_times import format_hours_compactly, hour_texts, parse_meeting_times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
@@ -242,7 +243,11 @@ def _date_and_detail_fields(
                 placements=[RoomPlacement(room, schedule.when) for room in _all_room_ids(allocation)]
             )
     dates = schedule_in_words(schedule, get_translations("en"))
-    placements = placement_fields(schedule.placements, schedule.unplaced) if dates and output == JSON else None
+    # `hours` may have a weekday that was added after its last date in the term.
+    has_unused_hours = not set(allocation.hours).issubset(hour_texts(weekly_hours(schedule.when)))
+    placements = None
+    if output == JSON and (dates or has_unused_hours):
+        placements = placement_fields(schedule.placements, schedule.unplaced)
     return fields | non_empty_fields(dates=dates, placements=placements)
 
 
