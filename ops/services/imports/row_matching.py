@@ -23,6 +23,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, section_nam
 from projections.rooms.domain.term_calendar import InvalidDates, requested_times
 from projections.rooms.history.store import DENIED, RequestHistory
 from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.planning.row_dates import remaining_meetings
 from projections.rooms.planning.unstated_fields import is_exam
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 
@@ -64,6 +65,7 @@ class TermRequests:
         listed |= {(ANY_FACULTY, name): bookings for (_, name), bookings in listed.items()}
         self.reader = reader._replace(details=reader.details._replace(booked_parts=parts, listed_bookings=listed))
         self._query = query
+        self._today = today
         self._replaced: set[int] = set()
         self._past_sections = {section.request: section for section in query.released_sections}
         self._requests_by_name = defaultdict[str, list[TermRequest]](list)
@@ -156,7 +158,7 @@ class TermRequests:
             holder = None if row.transaction_id in matched else self._find_holder(row, candidates)
             if holder is not None:
                 matched[row.transaction_id] = holder
-        for test in (self._has_kept_dates, self._is_rescheduled):
+        for test in (self._has_kept_dates, self._has_same_coming_meetings, self._is_rescheduled):
             assign_matches(test, confirmed=True)
         for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
             assign_matches(test, confirmed=False)
@@ -207,6 +209,16 @@ class TermRequests:
             return False
         has_own_request = any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row))
         return bool(requirements.hours) and requirements.hours == origin.times.hours and not has_own_request
+
+    def _has_same_coming_meetings(self, row: ImportedRequest, request: TermRequest) -> bool:
+        """Recognize the last weeks of a class in a list that omits past meetings, although they look like an exam."""
+        if self.calendar is None or self._today is None or request.origin is None or row.fit is None:
+            return False
+        if any(_has_same_times(row, candidate) for candidate in self._candidate_requests(row)):
+            return False
+        imported = remaining_meetings(request.origin.times, request.current, self.calendar, str(self._today))
+        listed = requested_times(self.calendar, row.fit.times) & self.calendar.days(self._today)
+        return bool(listed) and listed == imported
 
     def _is_rescheduled(self, row: ImportedRequest, request: TermRequest) -> bool:
         """Return whether a request is for a row's class at other times, and the row has no request of its own.
