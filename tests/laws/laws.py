@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import csv
 import math
 import re
 from collections import Counter
@@ -10,6 +11,7 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from nodes.config.mail import MailConfig
+from ops.lists.tables.result_columns import ROOM_SEPARATOR
 from ops.services.bookings.denials import find_offers
 from ops.text.translations import get_translations
 from ops.web.mail.messages import draft_messages
@@ -20,7 +22,7 @@ from projections.rooms.queries.clashes import clashes_of_booking
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.visibility import UNRESTRICTED
 from tests.laws.campus import TERM, run_command
-from tests.laws.course_list import times_of_row
+from tests.laws.course_list import section_of_row, times_of_row
 from tests.laws.edits import MOVES, NEW_BOOKINGS
 from tests.laws.free_rooms import can_be_seated
 from tests.laws.timetable import ROOM, TIME, differences, partners_of, week_of
@@ -240,6 +242,26 @@ def pages_work(change):
             placement_context(history, booking, None)
 
 
+def copy_shows_reported_rooms(change):
+    """`allocations --into` matches rows with bookings by its own rules, and must agree with the import."""
+    listed = change.sent_list
+    if not listed or change.action.call:
+        return
+    outcome = run_command("allocations", "--into", "list.csv")
+    assert outcome.status == 0, outcome
+    copy = dict(enumerate(csv.DictReader(outcome.stdout.splitlines()), 2))
+    for result in change.outcome.rows:
+        # The rooms of a refused row are those of the bookings that it could not change.
+        if result["line"] and result["status"] == "ACCEPTED":
+            row = copy[result["line"]]
+            shown = set(row["Aulario room"].split(ROOM_SEPARATOR)) - {""}
+            reported = set(result["rooms"])
+            # Of a class that changes rooms, the cell has only the usual one.
+            if shown - reported or (reported and not shown):
+                text = f"the import reported {sorted(reported)} for line {result['line']}, but --into shows {row}"
+                yield Violation(text, section_of_row(row), result)
+
+
 # -- Progress. A product that refused everything would obey the laws above.
 
 
@@ -305,4 +327,5 @@ LAWS = {
     "conflict": conflicts_have_a_cause,
     "complete": lists_are_complete,
     "seats": seats_are_kept,
+    "into": copy_shows_reported_rooms,
 }
