@@ -33,7 +33,7 @@ MOVED: Final = {
     "projections.rooms.outcome": "projections.rooms.state.outcomes",
     "projections.rooms.planning.amendment_batches": "projections.rooms.planning.trial.amendment_batches",
     "projections.rooms.planning.booking_changes": "projections.rooms.planning.trial.booking_changes",
-    "projections.rooms.planning.carried_exceptions": "projections.rooms.planning.trial.carried_exceptions",
+    "projections.rooms.planning.carried_exceptions": "projections.rooms.planning.trial.replacements",
     "projections.rooms.planning.changed_meanings": "projections.rooms.planning.matching.changed_meanings",
     "projections.rooms.planning.comparison_results": "projections.rooms.planning.matching.comparison_results",
     "projections.rooms.planning.cross_listed_rows": "projections.rooms.planning.matching.cross_listed_rows",

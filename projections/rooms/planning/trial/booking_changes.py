@@ -30,7 +30,6 @@ from projections.rooms.planning.matching.row_changes import FACULTY, ROOM, ROOMS
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow, ReplacementStep, RowsByIndex
 from projections.rooms.planning.term_bookings import SupersededAllocation
 from projections.rooms.planning.trial.amendment_batches import RowAmendment, amend_in_batches
-from projections.rooms.planning.trial.carried_exceptions import exact_correction
 from projections.rooms.planning.trial.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.trial.kept_rooms import (
     NamedRoomMove,
@@ -38,7 +37,7 @@ from projections.rooms.planning.trial.kept_rooms import (
     move_while_open,
     return_to_former_rooms,
 )
-from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial
+from projections.rooms.planning.trial.replacements import OTHER_PART_REFUSED, ReplacementTrial, exact_correction
 
 
 class AppliedChanges(NamedTuple):
