@@ -247,7 +247,10 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     },
     "projections.rooms.planning.import_ids": {"next_id": "derive_next_id"},
     "projections.rooms.planning.imported_request": {"ImportedRequest.states": "has_stated_field"},
-    "projections.rooms.planning.matching.row_changes": {"RowMerger.has_values": "booking_matches_row"},
+    "projections.rooms.planning.matching.row_changes": {
+        "RowDifferences.has_values": "booking_matches_row",
+        "RowMerger": "projections.rooms.planning.matching.row_merger:RowMerger",
+    },
     "projections.rooms.planning.matching.row_pairing": {
         "ListRow.is_open": "is_unpaired",
         "RowPairing.is_own": "is_from_this_list",

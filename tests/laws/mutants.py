@@ -70,7 +70,7 @@ def overwrites_an_edit_without_a_conflict(compare, self, row, booking):
         return compare(self, row, booking)
 
 
-@mutant("matching.row_changes.RowMerger.amendment")
+@mutant("matching.row_merger.RowMerger.amendment")
 def resets_an_edited_enrollment_when_the_hours_change(amend, self, row, booking, fields, *arguments):
     if HOURS in fields and row.origin.seats and SEATS in self.corrected_fields(booking):
         fields = [*fields, SEATS]

@@ -24,9 +24,9 @@ from projections.rooms.planning.matching.meeting_edits import MeetingEdits
 from projections.rooms.planning.matching.moved_meetings import MovedMeetingMatcher
 from projections.rooms.planning.matching.regrouping import Exchange, Section, sections_of
 from projections.rooms.planning.matching.returning_rows import ReleasedSections
-from projections.rooms.planning.matching.row_changes import RowMerger
 from projections.rooms.planning.matching.row_comparer import RowComparer
 from projections.rooms.planning.matching.row_identity import RowIds
+from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import ListRow, RowPairing
 from projections.rooms.planning.matching.section_spelling import with_known_spellings
 from projections.rooms.planning.matching.unstated_fields import is_exam

@@ -1,27 +1,23 @@
-"""Compare three versions of a row, as a merge does: the row, its last import, and its booking as it is now."""
+"""Compare three versions of a row, as a merge does: the row, its last import, and its booking as it is now.
+
+The last import is the booking's `Origin`. The row differs from it in `changed_fields`, and the booking in
+`corrected_fields`. A field that is in both is a conflict, unless the two agree: see `pending_fields`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from dataclasses import replace
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
-from projections.rooms.commands import Amendment
-from projections.rooms.domain.date_scope import date_scope
-from projections.rooms.domain.meeting_times import Hours, hours_overlap, is_weekly
-from projections.rooms.domain.origin import KEPT_LATER, Origin, stated_times
+from projections.rooms.domain.meeting_times import hours_overlap, is_weekly
+from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requested_dates import resolve_dates, week_numbering_calendar
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.planning.matching.list_row import ListRow
 from projections.rooms.planning.matching.meeting_edits import (
     MeetingEdits,
-    amend_to_meetings,
     booked_meetings,
     is_booked_by_date,
-    times_after,
 )
 from projections.rooms.planning.matching.row_instructors import RowInstructors
 from projections.rooms.planning.matching.unstated_fields import (
@@ -29,14 +25,11 @@ from projections.rooms.planning.matching.unstated_fields import (
     is_in_exam_list,
     keeps_dates,
     states_field,
-    with_kept_meanings,
 )
 from projections.rooms.planning.row_dates import (
     is_short_event,
-    limit_row_from_today,
     remaining_meetings,
     was_rounded_to_weeks,
-    with_new_times,
 )
 from projections.rooms.planning.term_bookings import TermBooking
 from projections.rooms.policies.best_fit import rooms_suitable_for
@@ -67,7 +60,7 @@ class FieldChange(NamedTuple):
     is_conflict: bool = False
 
 
-class RowMerger:
+class RowDifferences:
     """Compare rows with bookings, ignoring the meetings before `since`.
 
     Earlier releases stored no details and rounded dates to weeks. Unless `completes_details` or `corrects_rounding` is
@@ -103,6 +96,7 @@ class RowMerger:
             return hours_overlap(row.origin.times.hours, booking.origin.times.hours)  # the class is in its last week
         if not is_short_event(booking.origin.times) or self.has_coming_meetings(booking):
             return True
+        # The event is over. Its row may add dates to it, or correct it to another past date.
         is_extended = hours_overlap(row.origin.times.times, booking.origin.times.times)
         return is_extended or not self.meetings(row.origin.times, booking)
 
@@ -148,6 +142,7 @@ class RowMerger:
             fields.append(SECTIONS)
         if row.request.faculty_id != booking.request.faculty_id:
             fields.append(FACULTY)
+        # A list that only now begins to keep its rooms must not move every class.
         if row.origin.room not in ("", booking.origin.room) and _has_kept_rooms(booking, row.origin.room):
             fields.append(ROOM)
         if fields and booking.is_imported and not booking.has_origin:
@@ -197,10 +192,11 @@ class RowMerger:
             has_own_dates = row.request.has_stated_field(DATES) or bool(new.weeks) or is_short_event(old)
         else:
             has_own_dates = not keeps_dates(row, booking)
+        # Single dates have their own hours, so they cannot be kept if the hours change.
         return new if has_own_dates or (old.dates and old.hours != new.hours) else old._replace(hours=new.hours)
 
     def _differing_times(self, new: Requirements, old: Requirements, booking: TermBooking) -> list[str]:
-        if not (_is_series(new) and _is_series(old)):
+        if not (is_regular_series(new) and is_regular_series(old)):
             return [DATES] if self.meetings(new, booking) != self.meetings(old, booking) else []
         fields = [HOURS] if new.hours != old.hours else []
         if self.meetings(new, booking) != self.meetings(old._replace(hours=new.hours), booking):
@@ -209,6 +205,7 @@ class RowMerger:
 
     def corrected_fields(self, booking: TermBooking) -> set[str]:
         """Return the fields that were changed by hand since the last import."""
+        # Only a denied row that someone requested again by hand has its room counts in its origin.
         is_requested_by_hand = bool(booking.origin.room_counts)
         if booking.outcome.now is None and not is_requested_by_hand:
             return set()
@@ -217,7 +214,7 @@ class RowMerger:
         fields = set(self._differing_times(self._regular_times(booking), imported.times, booking))
         if HOURS in fields and not (self.has_coming_meetings(booking) or self.meetings(imported.times, booking)):
             fields.remove(HOURS)  # the class is over at both the imported and the edited hours
-        if DATES in fields and not _is_series(current.times):
+        if DATES in fields and not is_regular_series(current.times):
             fields.add(HOURS)
         if current.seats != imported.seats or self._has_enrollment_for_some_dates(booking):
             fields.add(SEATS)
@@ -250,7 +247,7 @@ class RowMerger:
     def pending_fields(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> list[str]:
         """Return those of the row's changed fields in which the booking does not have the row's value yet."""
         differing = self._differing_fields(row, booking, Origin.of(booking.outcome.fit))
-        if DATES in differing and not _is_series(stated_times(booking.outcome.fit)):
+        if DATES in differing and not is_regular_series(stated_times(booking.outcome.fit)):
             differing.append(HOURS)
         if edits := self.meeting_edits(booking, row):
             # A series takes new hours even if no coming meeting has them. Its old ones would pass for an edit by hand.
@@ -273,44 +270,8 @@ class RowMerger:
         adds_periods = bool(requirements.assignments) and (HOURS in fields or DATES in fields)
         return adds_periods or self.instructors.differ(requirements, booking.outcome.fit)
 
-    def _with_substitutes(self, row: ListRow, booking: TermBooking) -> Requirements:
-        return self.instructors.with_substitutes(row.request.requirements, booking.outcome.fit, booking.origin)
-
     def _current_rooms(self, booking: TermBooking) -> tuple[str, ...]:
         return booking.rooms(self._term, self._effective_from)
-
-    def needs_new_request(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
-        """Return whether no amendment can make a change, which needs a new request instead."""
-        if ROOMS in fields or FACULTY in fields or (SECTIONS in fields and not self._is_activated):
-            return True
-        if DATES in fields and self._adds_date_in_break(row, booking):
-            return True
-        if self._is_activated or set(self._merge_required_features(row, booking, fields)) <= set(
-            booking.outcome.fit.needs
-        ):
-            return False
-        if HOURS in fields or DATES in fields:  # the section might get a room without the new features
-            return True
-        return (NEEDS in fields or SEATS in fields) and not self._are_rooms_suitable(
-            row, booking, has_grown=SEATS in fields
-        )
-
-    def _adds_date_in_break(self, row: ListRow, booking: TermBooking) -> bool:
-        """Return whether a row lists a date in a break for a series that has begun, and so must go on skipping them."""
-        calendar = self._term.calendar
-        current = booking.outcome.fit
-        today = date_scope(calendar, self._effective_from).for_request(current, calendar).first
-        if calendar is None or today is None or not is_weekly(current.times):
-            return False
-        days = (parse_date(day) for day, _, _ in row.origin.times.dates)
-        return any(day >= today and calendar.break_on(day) for day in days)
-
-    def _merge_required_features(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> tuple[str, ...]:
-        """Return the row's features, unless the list has no such column or they were changed by hand."""
-        is_imported = row.request.has_stated_field(NEEDS) and row.origin.needs == booking.origin.needs
-        if NEEDS in fields or (is_imported and NEEDS not in self.corrected_fields(booking)):
-            return row.request.requirements.needs
-        return booking.outcome.fit.needs
 
     def _are_rooms_suitable(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
         requirements = row.request.requirements
@@ -318,167 +279,6 @@ class RowMerger:
             self._term.catalog, Requirements(requirements.seats if has_grown else 0, requirements.needs)
         )
         return all(suitable >> room & 1 for room in booking.outcome.positions)
-
-    def merged_times(
-        self, row: ListRow, old: Requirements, fields: Sequence[str], booking: TermBooking | None = None
-    ) -> Requirements:
-        """Return the stated times `old` with the row's hours and dates, as far as `fields` names them."""
-        if HOURS not in fields and DATES not in fields:
-            return old
-        new = self._row_times(row, booking, old)
-        if not (_is_series(new) and _is_series(old)):
-            return new
-        return (new if DATES in fields else old)._replace(hours=new.hours if HOURS in fields else old.hours)
-
-    def merged_origin(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Origin:
-        """Return a booking's origin after these fields of its row were imported."""
-        old, new = booking.origin, row.origin
-        details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
-        details |= {name: text for name, text in new.details if DETAILS + name in fields}
-        times = self.merged_times(row, old.times, fields, booking)
-        is_short_class = is_short_event(times) and (old.is_beside_classes or not is_short_event(old.times))
-        room, rooms_kept = new.room, new.rooms_kept
-        if old.has_kept_rooms and ROOM not in fields:
-            room, rooms_kept = old.room, old.rooms_kept
-        elif rooms_kept and room and ROOM not in fields and self._current_rooms(booking) != (room,):
-            rooms_kept = KEPT_LATER
-        return with_kept_meanings(new, row, booking)._replace(
-            times=times,
-            seats=new.seats if SEATS in fields else old.seats,
-            needs=new.needs if NEEDS in fields else old.needs,
-            details=tuple(sorted(details.items())),
-            accounts=new.accounts if ACCOUNTS in fields else old.accounts,
-            row_id=new.row_id or old.row_id,
-            replaces=old.replaces,
-            is_beside_classes=new.is_beside_classes or (is_short_class and not is_in_exam_list(row)),
-            name=row.names[0] if SECTIONS in fields else old.name,
-            room=room,
-            rooms_kept=rooms_kept,
-            room_counts=row.request.room_counts if old.room_counts and ROOMS in fields else old.room_counts,
-        )
-
-    def amendment(self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin) -> Amendment:
-        """Return the amendment that gives a booking these fields of its row, and a new origin."""
-        amendment = self._amendment_without_instructors(row, booking, fields, origin)
-        if ACCOUNTS not in fields:
-            return amendment
-        return self.instructors.add_to_amendment(amendment, self._with_substitutes(row, booking), booking.outcome.fit)
-
-    def _amendment_without_instructors(
-        self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin
-    ) -> Amendment:
-        current = booking.outcome.fit
-        amendment = Amendment(
-            *booking.request.key,
-            seats=row.origin.seats if SEATS in fields else None,
-            details=tuple(_row_details(row, fields)) or None,
-            origin=origin.to_stored(),
-        )
-        if SECTIONS in fields:
-            amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
-        if self._is_activated and set(needs := self._merge_required_features(row, booking, fields)) != set(
-            current.needs
-        ):
-            amendment = amendment._replace(needs=needs)
-        if HOURS not in fields and DATES not in fields:
-            return amendment
-        times = self.merged_times(row, self._regular_times(booking), fields, booking)
-        amendment = self._with_times(amendment, times, booking, fields)
-        edits = self.meeting_edits(booking, row)
-        if edits is None and is_booked_by_date(current):  # the row overrides the edits
-            edits = MeetingEdits.between(times, current, self._term.calendar, self._effective_from)
-            edits = edits and replace(edits, imported=edits.booked)
-        if edits is None or not edits.meetings_of(times):  # the servers report invalid dates
-            return amendment
-        merged = edits.merge(edits.meetings_of(times))
-        past = booked_meetings(current.times, edits.calendar) - edits.booked
-        amended_times = times_after(amendment, current, self._term.calendar, self._effective_from)
-        amended = booked_meetings(amended_times, edits.calendar)
-        # The row's own form is better if it gives the same meetings, because a series follows the term's dates.
-        if edits.coming(amended) == merged and (not past or amended - merged == past):
-            return amendment
-        return amend_to_meetings(amendment, merged)
-
-    def _with_times(
-        self, amendment: Amendment, times: Requirements, booking: TermBooking, fields: Sequence[str]
-    ) -> Amendment:
-        current = booking.outcome.fit
-        is_series = _is_series(times) and _is_series(stated_times(current))
-        if is_series and DATES not in fields:
-            return amendment._replace(hours=times.hours)
-        scope = date_scope(self._term.calendar, self._effective_from).for_request(current, self._term.calendar)
-        if scope.first is None and (booking.origin.replaces or current.since):
-            # The booking has not met yet, so the change would include the weeks that its predecessor had.
-            times = limit_row_from_today(times, self._term.calendar, self._effective_from)
-        amendment = with_new_times(amendment, times, current, self._term.calendar, self._effective_from)
-        return amendment._replace(hours=None) if is_series and HOURS not in fields else amendment
-
-    def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
-        """Return the requirements of a row's new request: its changed fields, and otherwise those of its booking."""
-        requirements, current = row.request.requirements, booking.outcome.fit
-        times = self.merged_times(row, self._regular_times(booking), fields, booking)
-        details = dict(current.details) | dict(_row_details(row, fields))
-        merged = times._replace(
-            seats=requirements.seats if SEATS in fields else current.seats,
-            needs=self._merge_required_features(row, booking, fields),
-            wishes=requirements.wishes
-            if row.request.has_stated_field("wishes")
-            else requirements.wishes or current.wishes,
-            group=requirements.group,
-            also=requirements.also,
-            details=tuple(sorted(pair for pair in details.items() if pair[1])),
-            term_start=requirements.term_start or current.term_start,
-        )
-        if ACCOUNTS in fields:
-            return self.instructors.copy_from_row(self._with_substitutes(row, booking), merged)
-        return self.instructors.inherit(merged, [current])
-
-    def describe(
-        self, row: ListRow, booking: TermBooking, fields: Sequence[str], conflicts: Sequence[str] = ()
-    ) -> Iterator[FieldChange]:
-        """Yield the booking's and the row's value of each field."""
-        requirements, current = row.request.requirements, booking.outcome.fit
-        if SECTIONS in fields:
-            yield FieldChange(SECTIONS, (booking.displayed_name, *booking.names[1:]), row.names, SECTIONS in conflicts)
-        if FACULTY in fields:
-            yield FieldChange(FACULTY, booking.request.faculty_id, row.request.faculty_id)
-        if SEATS in fields:
-            yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
-        if HOURS in fields or DATES in fields:
-            old = self._regular_times(booking)
-            before, after = (
-                self._resolve_times(times, current) for times in (old, self.merged_times(row, old, fields, booking))
-            )
-            yield FieldChange(TIMES, before, after, HOURS in conflicts or DATES in conflicts)
-        if ROOMS in fields:
-            yield FieldChange(ROOMS, booking.request.room_counts, row.request.room_counts, ROOMS in conflicts)
-        if NEEDS in fields:
-            yield FieldChange(NEEDS, current.needs, requirements.needs, NEEDS in conflicts)
-        if ROOM in fields:
-            yield FieldChange(ROOM, self._current_rooms(booking), (row.origin.room,), ROOM in conflicts)
-        if ACCOUNTS in fields and (current.assignments or requirements.assignments):
-            if row.origin.accounts != booking.origin.accounts:  # otherwise the substitute is the difference to show
-                requirements = self._with_substitutes(row, booking)
-            yield FieldChange(ACCOUNTS, current, self.instructors.resolve(requirements), ACCOUNTS in conflicts)
-        elif ACCOUNTS in fields:
-            yield FieldChange(ACCOUNTS, current.accounts, requirements.accounts, ACCOUNTS in conflicts)
-        for name, text in _row_details(row, fields):
-            yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)
-
-    def describe_regrouping(self, row: ListRow) -> list[FieldChange]:
-        """Return how a row differs from the bookings that it replaces. Times and rooms are those of the first one."""
-        first = row.former[0]
-        names = tuple({name: None for booking in row.former for name in booking.names})
-        fields = [field for field in self.changed_fields(row, first) if field in (HOURS, DATES, ROOM, ROOMS)]
-        changes = list(self.describe(row, first, self.pending_fields(row, first, fields)))
-        if not changes or any(booking.names != row.names for booking in row.former):
-            changes.insert(0, FieldChange(SECTIONS, names, row.names))
-        return changes
-
-    def _resolve_times(self, times: Requirements, current: Requirements) -> Hours:
-        with suppress(InvalidDates):
-            return resolve_dates(times, week_numbering_calendar(current, self._term.calendar)).times
-        return times.times
 
 
 def _has_kept_rooms(booking: TermBooking, room: str) -> bool:
@@ -492,13 +292,6 @@ def _is_listed_detail(name: str, booking: TermBooking) -> bool:
     return name != "headcount" or not booking.request.is_spread
 
 
-def _is_series(times: Requirements) -> bool:
+def is_regular_series(times: Requirements) -> bool:
     """Return whether hours and dates can change independently of each other."""
     return not (times.dates or is_short_event(times))
-
-
-def _row_details(row: ListRow, fields: Sequence[str]) -> Iterator[tuple[str, str]]:
-    """Yield the row's text for each detail among `fields`, which is empty if the row has none."""
-    details = dict(row.request.requirements.details)
-    for name in sorted(field.removeprefix(DETAILS) for field in fields if field.startswith(DETAILS)):
-        yield name, details.get(name, "")

@@ -37,8 +37,8 @@ from projections.rooms.planning.matching.row_changes import (
     SECTIONS,
     TIMES,
     FieldChange,
-    RowMerger,
 )
+from projections.rooms.planning.matching.row_merger import RowMerger
 from projections.rooms.planning.matching.row_pairing import RowPairing
 from projections.rooms.planning.matching.unstated_fields import is_in_exam_list
 from projections.rooms.planning.row_dates import is_over, is_short_event
