@@ -92,6 +92,7 @@ def apply_amendment_or_cancel(
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
+    # These values apply to the whole booking. A field that is handled neither here nor above is ignored.
     return new._replace(**{name: values[name] for name in ("origin", "needs", "name") if name in values})
 
 

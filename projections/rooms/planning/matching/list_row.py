@@ -39,7 +39,7 @@ class ListRow:
 
 
 def section_key(item: ListRow | TermBooking) -> Hashable:
-    """Return what a change to a row cannot alter: its section, and whether it is a series or an event."""
+    """Return an item's faculty id, its names, and whether it is a short event. A renamed row has a new key."""
     return item.request.faculty_id, item.names, is_short_event(item.origin.times)
 
 

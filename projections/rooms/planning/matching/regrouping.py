@@ -10,7 +10,7 @@ A section can have several bookings, and a booking several sections. These rules
 6. Only a list that releases missing sections is complete. Otherwise absent members stay, and an unclear move conflicts.
 7. An edit by hand stops a replacement, except that a single booking passes on its cancelled dates.
 
-This module decides what replaces what. `replacements` finds the rooms (rules 4 and 5).
+This module decides what replaces what. `planning.trial.replacements` finds the rooms (rules 4 and 5).
 """
 
 from __future__ import annotations

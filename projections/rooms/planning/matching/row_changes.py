@@ -165,6 +165,7 @@ class RowDifferences:
         states_accounts = bool(new.accounts) if request.stated is None else ACCOUNTS in request.stated
         if states_accounts and new.accounts != old.accounts:
             fields.append(ACCOUNTS)
+        # This shortcut must cover every field that is compared below, or a change of that field alone is missed.
         is_unchanged = (new.times, new.seats, new.needs, new.details) == (old.times, old.seats, old.needs, old.details)
         if is_unchanged and request.room_counts == room_counts:
             return fields

@@ -48,7 +48,10 @@ def is_exam_of_short_course(exam: Listed, course: Listed) -> bool:
 
 
 def kept_values(row: Listed, booking: TermBooking) -> dict[str, Any]:
-    """Return the values of a booking that a row leaves open, by their names in a request or its requirements."""
+    """Return the values of a booking that a row leaves open, by their names in a request or its requirements.
+
+    `with_kept_values` adds the seats, wishes and details.
+    """
     values: dict[str, Any] = {}
     if not states_field(row, booking, "rooms"):
         values["classrooms"], values["labs"] = booking.room_counts
