@@ -10,6 +10,7 @@ from projections.rooms.commands import Change
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements, shown_program
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
+from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import (
     ListPreview,
@@ -68,7 +69,7 @@ class RequestTrial:
         may_seat = options.move and not options.in_order
         if sections or (may_seat and count_crowded(self._dry_run, self._dry_run.term(self._term))):
             unplannable = sorted(new.difference(sections))
-            self._reserve_rows([*kept, *unplannable])
+            self._reserve_rows(unplannable)
             preview = preview._replace(first=[*kept, *unplannable], planned=sorted(sent - new), last=spread)
             return self._decide_with_plan(preview, sections), rows
         self._reserve_rows([*sorted(sent), *spread])
@@ -125,10 +126,19 @@ class RequestTrial:
             planned=[*planned_indexes, *preview.planned],
             last=[*(index for index in section_indexes if not rows[index].planned), *preview.last],
         )
-        if preview.moves:  # repeat these requests, to show the rooms that they have after the moves
-            self._reserve_rows(preview.first)
+        self._refresh_moved_rows(preview.first, preview.moves)
         self._reserve_rows((*preview.planned, *preview.last))
         return preview
+
+    def _refresh_moved_rows(self, indexes: Iterable[int], moves: Sequence[PreviewMove]) -> None:
+        """Repeat the requests that the plan has moved since they were decided, to show their new rooms."""
+        moved = {(move.change.faculty_id, request_id_of(move.change.transaction_id)) for move in moves}
+        if not moved:
+            return
+        for index in indexes:
+            request = self._rows[index].request
+            if (request.faculty_id, request_id_of(request.transaction_id)) in moved:
+                self._reserve_rows([index])
 
     def _reserve_rows(self, indexes: Iterable[int]) -> None:
         rows = self._rows

@@ -1,0 +1,21 @@
+"""A preview and an undo spend their time only on work that can change their result."""
+
+from unittest.mock import patch
+
+import pytest
+
+from projections.rooms.planning.trial.dry_run import DryRun
+from tests.unit.rooms.planning.registrar import Registrar
+
+HEADER = "Course,Section,Students,Hours,Room\n"
+
+
+@pytest.mark.parametrize("move", [False, True])
+def test_row_that_keeps_its_room_is_decided_once(move):
+    registrar = Registrar(is_activated=True)
+    rows = "Art,A,20,Mo 8-10,plain\nBio,A,20,Tu 8-10,large\nLaw,A,80,Tu 8-10,\n"
+    with patch.object(DryRun, "reserve", autospec=True, side_effect=DryRun.reserve) as reserve:
+        preview = registrar.preview(rows, HEADER, keeps_rooms=True, move=move)
+    assert [call.args[1].program for call in reserve.call_args_list].count("Art") == 1
+    assert preview.rows[0].result.classrooms == ("plain",)
+    assert preview.rows[1].result.now == (("computers",) if move else None)
