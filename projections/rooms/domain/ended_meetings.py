@@ -41,6 +41,11 @@ def altered_past_meetings(effect: BookingEffect, now: Moment) -> list[Occurrence
     return sorted(meetings)
 
 
+def can_have_ended_meetings(calendar: TermCalendar | None, now: Moment) -> bool:
+    """Return False if a term has no dates or has not begun, so that no change can alter its past."""
+    return calendar is not None and calendar.first <= now.day
+
+
 def with_altered_past(effect: BookingEffect, now: Moment | None) -> BookingEffect:
     """Return an effect with its `past`, if the time of the change is known."""
     return effect if now is None else effect._replace(past=tuple(altered_past_meetings(effect, now)))

@@ -9,7 +9,12 @@ from typing import NamedTuple
 from projections.rooms.commands import Amendment, Change, PlacementChange
 from projections.rooms.directory.format_levels import MOMENTS_LEVEL
 from projections.rooms.domain.effects import BookingState, effect_between
-from projections.rooms.domain.ended_meetings import altered_past_meetings, meetings_ending_in, times_between
+from projections.rooms.domain.ended_meetings import (
+    altered_past_meetings,
+    can_have_ended_meetings,
+    meetings_ending_in,
+    times_between,
+)
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.partial_undo import without_changes_during
@@ -230,7 +235,7 @@ class _ImportReader:
         self, change: ImportChange, current: BookingState, target: BookingState, whole: BookingState
     ) -> ImportChange:
         """Record the ended meetings that differ in the undo's `target`, and in that of a `whole` undo."""
-        if self._now is None:
+        if self._now is None or not can_have_ended_meetings(current.calendar, self._now):
             return change
         past = altered_past_meetings(effect_between(current, target), self._now)
         kept = [] if target is whole else altered_past_meetings(effect_between(target, whole), self._now)
