@@ -39,6 +39,19 @@ class PlanningProgress(NamedTuple):
     assigned_count: int = 0
 
 
+class _PlanningTimer:
+    """Starts when the search first checks it, so that comparing a long list does not use up the planner's time."""
+
+    def __init__(self) -> None:
+        self._deadline_s: float | None = None
+
+    def has_expired(self) -> bool:
+        now_s = time.process_time()
+        if self._deadline_s is None:
+            self._deadline_s = now_s + PLANNING_LIMIT_S
+        return now_s > self._deadline_s
+
+
 def preview_with_progress(preview: Callable[[Progress], ListPreview]) -> Iterator[PlanningProgress | ListPreview]:
     """Yield the planner's progress at intervals, and finally the preview. Call this in a child process."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
@@ -69,10 +82,7 @@ def preview_import(
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
     preview = ImportPreview(machine, state.seq, today.wall_clock_us(), config.faculty_names())
-    deadline_s = time.process_time() + PLANNING_LIMIT_S
-    result = preview.run(
-        requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview, context
-    )
+    result = preview.run(requests, term, options, _PlanningTimer().has_expired, progress, earlier_preview, context)
     now = current_moment()
     rows = list(result.rows)
     for index, row in enumerate(rows):
