@@ -16,7 +16,7 @@ RESULT = re.compile(r"/solicitudes/\d+$")
 
 def fill(page: Page, program: str, classrooms: str = "3", labs: str = "1") -> None:
     """Fill in the request form."""
-    page.get_by_label("Programa").fill(program)
+    page.get_by_label("Curso o evento").fill(program)
     page.get_by_label("Aulas", exact=True).fill(classrooms)
     page.get_by_label("Laboratorios").fill(labs)
 
@@ -87,7 +87,7 @@ def test_free_hour_links_to_a_prefilled_request_form(browse):
     assert page.text("h1") == "B03-C01"
     page.click(page.find(".day", "Viernes").link("Libre todo el día"))
     assert page.value("Horario") == "Vi 8:00–9:00"
-    page.fill("Programa", "Canto")
+    page.fill("Curso o evento", "Canto")
     page.submit()
     assert "C01" in page.text(".given")
     page.goto("/aulas/semana?programa=Canto")
@@ -112,8 +112,8 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
 @pytest.mark.parametrize(
     ("label", "typed", "error"),
     [
-        ("Programa", "\u200b", "200 caracteres"),
-        ("Programa", "<script>alert(1)</script>" * 20, "200 caracteres"),
+        ("Curso o evento", "\u200b", "200 caracteres"),
+        ("Curso o evento", "<script>alert(1)</script>" * 20, "200 caracteres"),
         ("Aulas", "=1+1", "número de 0 a 1000"),
         ("Aulas", "-1", "número de 0 a 1000"),
         ("Laboratorios", "muchos", "número de 0 a 1000"),
@@ -122,7 +122,7 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
 )
 def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(browse, label, typed, error):
     page = browse("/pedir")
-    values = {"Programa": "Química", "Aulas": "3", "Laboratorios": "1", label: typed}
+    values = {"Curso o evento": "Química", "Aulas": "3", "Laboratorios": "1", label: typed}
     for field_label, value in values.items():
         page.fill(field_label, value)
     page.submit()
@@ -173,7 +173,7 @@ def summer_term(site):
 
 def test_form_books_several_dates(site, browse, summer_term):
     page = browse(f"/pedir?periodo={summer_term}")
-    page.fill("Programa", "Soldadura")
+    page.fill("Curso o evento", "Soldadura")
     page.fill("Aulas", "1")
     page.fill("Horario", "12 ene 10-12, 20 ene 14-16")
     page.submit()  # without scripts, this only shows how the dates are understood

@@ -174,7 +174,7 @@ def test_freed_room_is_offered_and_the_row_keeps_its_booking(site, browse, term,
     page.submit()
     assert page.text("h1") == f"Biology A in {term}-2"
     assert meetings(page)[0] == f"October 20 10:00–12:00 {term}-2"
-    assert "An earlier request was denied" in page.text(".story")
+    assert "An earlier request got no room" in page.text(".story")
     second_tab.click(f"Book {term}-2")
     assert "no longer available" in second_tab.text("[role=alert]")
     assert "Biology" not in browse(f"/hoy?periodo={term}").text("#decide")

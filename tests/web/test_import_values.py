@@ -125,7 +125,7 @@ def test_confirming_with_an_unapplied_choice_shows_a_new_preview(site, visit, te
     page.locator("#valor-1-2").select_option("skip")
     page.get_by_role("button", name="Reservar aula para 3 grupos").click()
     page.get_by_role("button", name="Reservar aula para 2 grupos").click()
-    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    expect(page.locator("#progress")).to_contain_text("La importación terminó")
     assert sorted(row["program"] for row in site.rows("allocations", "--term", term)) == ["Arte", "Cine"]
 
 

@@ -97,7 +97,7 @@ def test_closing_all_rooms_keeps_the_selection_after_a_refusal(university: Unive
         room.node.attrs["checked"] = "checked"
     page.fill("#motivo", "obras")
     page.submit()
-    assert "como máximo 1500 aulas asignadas" in page.text(".note")
+    assert "como máximo 1500 aulas reservadas" in page.text(".note")
     page.uncheck("[name=mudar]")
     page.submit()
     assert re.search("no se conoce el resultado|estas aulas están ocupadas", page.text(".note"))

@@ -125,7 +125,7 @@ def test_denial_and_its_booking_lead_to_each_other(site, term, import_list, open
     page.click(page.find_all("#remedies button")[0])
     page.submit()
     assert "imported file" not in page.text(".story")
-    page.click("An earlier request was denied.")
+    page.click("An earlier request got no room.")
     assert page.text("h1") == "Health now has a room"
     assert not (page.count("#remedies") or page.links("Dismiss"))
     page.click("Show the booking")
@@ -261,4 +261,4 @@ def test_import_offers_moves_for_crowded_classes_and_counts_the_rest(import_list
     page.click(page.find("#update"))
     assert "One section of the term remains over capacity." in page.text("main")
     page.click("Change 2 sections")
-    assert "2 allocations were moved." in page.text("main")
+    assert "2 bookings were moved." in page.text("main")

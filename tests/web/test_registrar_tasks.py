@@ -71,7 +71,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     page.submit()
     page.click("Log")
     lines = [line for line in page.texts("#events tbody tr") if "Import for" in line or "Algebra" in line]
-    assert len(lines) == 1 and f"Import for term {term}: 2 booked, 1 denied" in lines[0]
+    assert len(lines) == 1 and f"Import for term {term}: 2 booked, 1 without a room" in lines[0]
     file_hash = sha256(COURSES).hexdigest()
     assert f"SHA-256 of the file: {file_hash}" in lines[0]
     starts = browse("/registro?tipo=imports")
@@ -87,7 +87,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     assert browse("/periodos", "faculty:2", "program:2/*").count(".imports a") == 0
     page.click("Terms")
     row = page.find(".imports", f"term {term}").find("tbody tr")
-    assert "courses.csv" in row.text() and "2 booked, 1 denied" in row.text()
+    assert "courses.csv" in row.text() and "2 booked, 1 without a room" in row.text()
     assert "Choir" in page.click(row.link("Download")).text
     page.click(row.link("Undo"))
     page.submit()
@@ -96,7 +96,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     assert "Undo of an import" in newest and "Import for term" in previous
     assert file_hash not in newest
     page.click("Terms")
-    assert "Undo sent" in page.find(".imports", f"term {term}").text()
+    assert "Undo requested" in page.find(".imports", f"term {term}").text()
 
 
 def test_double_booked_sections_are_combined_only_on_request(browse, term, check_look):

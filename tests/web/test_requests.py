@@ -75,7 +75,7 @@ def test_requests_are_found_by_program_and_result(site, browse):
     assert re.search(r"B\d\d-C\d\d.* B\d\d-L\d\d\s*reservada", page.text("#requests tbody tr"))
     page.goto("/solicitudes")
     page.fill("[name=programa]", "musica")
-    page.select("Resultado", "denegada")
+    page.select("Resultado", "sin aula")
     page.click("Filtrar")
     assert "900 aulas y 2 laboratorios" in page.text("#requests tbody tr")
 
@@ -93,4 +93,4 @@ def test_a_denial_says_how_many_rooms_were_missing(site, browse):
     assert re.fullmatch(r"/solicitudes/\d+", page.find_all("#blocked a")[0]["href"])
     assert re.search("SOL.*RES", page.text(".arrows"))
     page.click("Solicitar de nuevo")
-    assert (page.value("Programa"), page.value("Aulas")) == ("Derecho", "500")
+    assert (page.value("Curso o evento"), page.value("Aulas")) == ("Derecho", "500")

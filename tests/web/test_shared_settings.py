@@ -24,8 +24,8 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site, browse, 
 
     page.check("Ciencia es otra facultad")
     page.click("Agregar facultades")
-    page.click("Enviar 3 solicitudes")
-    assert "Se enviaron todas" in page.text("#progress")
+    page.click("Importar 3 filas")
+    assert "La importación terminó" in page.text("#progress")
     assert page.texts("#new .faculty") == ["Enfermería", "Derecho", "Ciencia"]
 
     file = tmp_path / "música.csv"

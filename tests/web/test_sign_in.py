@@ -96,7 +96,7 @@ def test_signing_out_ends_the_session(browse):
 
 def test_form_input_survives_session_expiry(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
-    page.get_by_label("Programa").fill("Teatro")
+    page.get_by_label("Curso o evento").fill("Teatro")
     page.get_by_text("Características de las aulas").click()
     page.locator("#puestos").fill("x")
     page.context.clear_cookies()
@@ -104,7 +104,7 @@ def test_form_input_survives_session_expiry(site: Site, visit: Visitor) -> None:
     expect(page.get_by_role("alert")).to_contain_text("No se envió nada")
     page.goto(site.new_link())
     page.wait_for_url("**/pedir?id=*")
-    expect(page.get_by_label("Programa")).to_have_value("Teatro")
+    expect(page.get_by_label("Curso o evento")).to_have_value("Teatro")
     expect(page.locator("#puestos")).to_have_value("x")
     page.get_by_role("button", name="Solicitar").click()
     expect(page.locator("#puestos-error")).to_be_visible()
@@ -128,7 +128,7 @@ def test_selected_file_survives_sign_in_in_another_tab(site: Site, visit: Visito
 def test_without_scripts_expired_session_reports_the_unsent_form_and_returns_to_it(site, browse):
     page = browse("/pedir")
     form_url = page.url
-    page.fill("Programa", "Teatro")
+    page.fill("Curso o evento", "Teatro")
     page.cookies.clear()
     page.submit()
     assert "No se envió nada" in page.text("[role=alert]")

@@ -31,7 +31,7 @@ def preview(page, text, name="lista.csv", term=None):
 
 def send(page, button):
     page.click(button)
-    assert "Se enviaron todas" in page.text("#progress")
+    assert "La importación terminó" in page.text("#progress")
 
 
 def open_term(site, term, rooms, tmp_path):
@@ -111,14 +111,14 @@ def test_resubmitting_a_file_creates_no_duplicate_requests(site, visit, browse):
     expect(result_cells).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$")])
     previewed = result_cells.all_inner_texts()
     visit.check_look(page, "wishes")
-    page.get_by_role("button", name="Enviar 3 solicitudes").click()
-    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    page.get_by_role("button", name="Importar 3 filas").click()
+    expect(page.locator("#progress")).to_contain_text("La importación terminó")
     expect(result_cells).to_have_text(previewed)
 
     again = browse("/pedir/lista")
     preview(again, WISHES, "deseos.csv")
     assert again.text("#counts .unchanged") == "2 sin cambios"
-    assert "No hay nada que enviar" in again.text("#progress")
+    assert "No hay nada que reservar" in again.text("#progress")
     allocations = site.run("allocations", "-o", "csv")
     assert len([line for line in allocations.splitlines() if "Biología" in line or "Física" in line]) == 2
 
@@ -195,7 +195,7 @@ def test_import_pauses_when_a_row_gets_another_room_than_previewed(site, browse,
     others = "".join(f"Canto {number};1\n" for number in range(AT_ONCE_MAX + 9))  # more than are in flight at once
     preview(page, f"Programa;Salones\nDanza;1\n{others}", term="coros")
     site.run(*request)
-    page.click(f"Enviar {AT_ONCE_MAX + 10} solicitudes")
+    page.click(f"Importar {AT_ONCE_MAX + 10} filas")
     assert "se planificaron de nuevo" in page.text("#progress")
     assert "Fila 2, Danza: recibió" in page.text("#progress")
     check_look(page, "halted")
@@ -340,7 +340,7 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     assert page.texts("#moves tbody td") == ["Latín", "Ma 8:00–10:00", "PC-1", "A-1"]
     check_look(page, "plan-moves")
     page.click("Reservar aula para un grupo y mover un grupo")
-    assert "Se movió una asignación" in page.text("#progress")
+    assert "Se movió una reserva" in page.text("#progress")
     allocated = {row["program"]: row["classrooms"] for row in site.rows("allocations", "--term", "plan")}
     assert allocated == {"Historia": ["A-1"], "Redes": ["PC-1"], "Latín": ["A-1"], "Robótica": ["PC-1"]}
 
@@ -406,7 +406,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
 
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
     assert page.texts("#changes .kind") == ["conflicto", "conflicto", "ausente"]
-    assert "No hay nada que enviar" in page.text("#progress")
+    assert "No hay nada que reservar" in page.text("#progress")
     check_look(page, "conflicts")
     page.check("Usar los valores de la lista (Coro A)")
     page.check("Liberar también la que falta")

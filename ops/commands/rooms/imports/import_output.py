@@ -87,7 +87,7 @@ def print_section_list_changes(report: ImportReport, preview: ListPreview) -> No
     """Print the counts, and then each row that changes a booking, conflicts with one or has left the list."""
     translate = get_translations(LANGUAGE)
     rows = report.results_by_kind
-    echo(", ".join(translate(f"imports.counts.{kind}", count=number) for kind, number in report.counts_by_kind.items()))
+    echo(", ".join(f"{number:,} {kind}" for kind, number in report.counts_by_kind.items()))
     if displaced := report.rows_losing_named_rooms:
         echo(f"\n{translate('imports.headings.displaced', count=len(displaced))}:")
         for row in displaced:

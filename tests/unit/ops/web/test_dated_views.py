@@ -248,7 +248,7 @@ def test_log_and_chat_describe_cancellations_releases_and_unsatisfiable_rows(cam
     assert site.announcement().startswith("No room is suitable for choir")
     campus.correct(dismisses=((1, "choir"),))
     log = site.text("/registro")
-    assert "no room of the term is suitable" in log and "Sistemas choir: denied and dismissed" in log
+    assert "no room of the term is suitable" in log and "Sistemas choir: dismissed without a room" in log
 
 
 def test_no_page_shows_weeks_beyond_the_term(campus, site):
