@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
 from projections.rooms.directory.grants import PERSON
@@ -75,7 +75,7 @@ def select_sections(
     room: str | None = None,
     building: str | None = None,
     program: str | None = None,
-    section: str | None = None,
+    numbers: Collection[int] | None = None,
 ) -> TermSections:
     """Return a term's confirmed sections, and the released ones that have met, optionally filtered.
 
@@ -95,8 +95,7 @@ def select_sections(
     sections = tuple(
         _build_calendar_section(booking)
         for booking in _bookings_with_meetings(history, term_history, positions)
-        if (program is None or program in _program_names(booking))
-        and (section is None or section in (*booking.registered_names, *booking.requirements.further_names))
+        if (program is None or program in _program_names(booking)) and (numbers is None or booking.number in numbers)
     )
     return TermSections(term_history.calendar_at(seq), sections, rooms)
 

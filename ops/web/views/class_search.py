@@ -13,6 +13,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.web.views.links import request_url, url_with_query
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext
+from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import name_sort_key, search_key
@@ -35,35 +36,47 @@ class MeetingLine(NamedTuple):
 
 
 class FoundClass(NamedTuple):
-    """A booking or a section without a room. `url` is empty if the audience has no page for it."""
+    """A booking or a section without a room. `url` is empty if the audience has no page for it.
+
+    `has_phrase` is true if it contains the searched text as typed, and not only each of its words.
+    """
 
     name: str
     title: str
     url: str
     lines: Sequence[MeetingLine]
     day: date | None = None
+    has_phrase: bool = False
 
 
 def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -> tuple[list[FoundClass], int]:
     """Return the best matches, those that meet soonest first, and the number of further ones."""
     wanted = search_key(text)
     audience = context.builder.audience
+
+    def has_phrase(booking: Booking) -> bool:
+        return any(wanted in search_key(name) for name in _searched_texts(booking, audience))
+
+    def is_match(booking: Booking) -> bool:
+        return has_phrase(booking) or matches_all_words(text, _searched_texts(booking, audience))
+
+    def relevance(booking: Booking) -> tuple[object, ...]:
+        return not search_key(booking.name).startswith(wanted), not has_phrase(booking), name_sort_key(booking.name)
+
     bookings = []
     for term in _searched_terms(history, context):
-        matches = history.search(
-            lambda booking: any(wanted in search_key(name) for name in _searched_texts(booking, audience)),
-            term,
-            (CONFIRMED, CLOSED, HELD, DENIED, RELEASED),
-        )
+        matches = history.search(is_match, term, (CONFIRMED, CLOSED, HELD, DENIED, RELEASED))
         bookings += _visible_bookings(history, term, list(matches), audience)
-    bookings.sort(key=lambda booking: (not search_key(booking.name).startswith(wanted), name_sort_key(booking.name)))
+    bookings.sort(key=relevance)
     classes = []
     for booking in bookings[:CLASSES_MAX]:
-        found = _describe_class(context, booking)
+        found = _describe_class(context, booking)._replace(has_phrase=has_phrase(booking))
         # A booking whose meetings were all cancelled matters only while people may still go to one.
         if not booking.is_restorable or (found.day is not None and found.day >= context.today):
             classes.append(found)
-    classes.sort(key=lambda found: (search_key(found.name) != wanted, _days_until(found, context.today)))
+    classes.sort(
+        key=lambda found: (search_key(found.name) != wanted, not found.has_phrase, _days_until(found, context.today))
+    )
     return classes, max(len(bookings) - CLASSES_MAX, 0)
 
 

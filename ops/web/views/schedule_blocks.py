@@ -5,6 +5,7 @@ Templates get only blocks, so the `Audience` decides here what a page can reveal
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -18,10 +19,10 @@ from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from ops.web.views.booking_limits import BookingLimits
 from ops.web.views.links import booking_url, meeting_url, request_url, url_with_query
+from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import search_key
-from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.domain.term_rules import FACULTY_ROLE
 from projections.rooms.queries.dated_schedule import (
     CANCELLED,
@@ -98,6 +99,7 @@ class Block(NamedTuple):
     lane: int = 0
     lanes: int = 1
     is_match: bool = False
+    room_count: int = 1
 
     @property
     def css_classes(self) -> str:
@@ -148,6 +150,8 @@ class BlockBuilder:
         """Return whether the searched text occurs in what the audience may know about a meeting."""
         requirements = meeting.requirements
         texts = [meeting.name, *requirements.also, requirements.title]
+        if matches_all_words(self.search_text, texts):
+            return True
         if not self.audience.is_public:
             details = self.audience.reader.details_of(self.schedule.booking_of(meeting))
             texts += [meeting.faculty, *(text for _, text in details)]
@@ -182,24 +186,35 @@ class BlockBuilder:
         return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
 
     def build_course_day_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
-        """Return one day of a course or instructor. A meeting that only changed rooms appears once, at its new room."""
-        current, former_rooms = [], {}
+        """Return one day of a course or instructor, with one block for each meeting, however many rooms it has."""
+        parts_by_meeting = defaultdict(list)
         for meeting in self.visible_meetings(meetings):
-            when = Occurrence(meeting.day, meeting.start, meeting.end)
-            if meeting.change is not None and meeting.change.to == when and meeting.room is not None:
-                former_rooms.update({(meeting.request, when, room): meeting.room.id for room in meeting.change.rooms})
-            else:
-                current.append((meeting, when))
-        blocks = []
-        for meeting, when in current:
-            block = self.build_meeting_block(meeting)
-            room = meeting.room.id if meeting.room else ""
-            former_room = former_rooms.get((meeting.request, when, room))
-            if former_room and not block.note:
-                note = self.translate("placements.moved", to=room, room=former_room)
-                block = block._replace(note=note, details=[detail for detail in block.details if detail != room])
-            blocks.append(block)
-        return blocks
+            parts_by_meeting[meeting.request, meeting.start, meeting.end].append(meeting)
+        return [self._build_block_for_all_rooms(parts) for parts in parts_by_meeting.values()]
+
+    def _build_block_for_all_rooms(self, parts: Sequence[ScheduledMeeting]) -> Block:
+        """Describe a meeting, given one part for each room that it has, lacks or has left."""
+        current = [part for part in parts if part.change is None]
+        if not current:
+            return self.build_meeting_block(parts[0])
+        blocks = [self.build_meeting_block(part, row_room=part.room) for part in current]
+        # A problem in any of the rooms must stay visible.
+        block = next((block for block in blocks if block.note), blocks[0])
+        rooms = [part.room.id for part in current if part.room]
+        block = block._replace(room_count=len(current))
+        former_rooms = []
+        new_rooms = set[str]()
+        for part in parts:
+            if part.room and part.change and part.change.kind == MOVED:
+                former_rooms.append(part.room.id)
+                new_rooms.update(part.change.rooms)
+        if new_rooms and not block.note:
+            destination = ", ".join(room for room in rooms if room in new_rooms)
+            note = self.translate("placements.moved", to=destination, room=", ".join(former_rooms))
+            block = block._replace(note=note)
+            if new_rooms.issuperset(rooms):  # the note already names them all
+                return block
+        return block._replace(details=[", ".join(rooms), *block.details]) if rooms else block
 
     def build_meeting_block(
         self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()

@@ -11,6 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
 from ops.services.timetable import closure_notes
 from ops.text.dates import date_in_words, date_range_in_words
 from ops.web.rooms.pages.schedules.search import render_search_page
@@ -30,14 +31,10 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
-from projections.rooms.queries.timetable import (
-    instructor_requests,
-    program_requests,
-    requests_by_section_name,
-)
+from projections.rooms.queries.timetable import instructor_requests
 
 LANES_MAX: Final = 3
-"""With more simultaneous meetings than this, each day is drawn as a list."""
+"""With more simultaneous meetings or rooms than this, each day is drawn as a list, which cuts off no text."""
 
 
 class DayColumn(NamedTuple):
@@ -93,7 +90,7 @@ def render_week_page(
         dates=context.with_year(date_range_in_words(columns[0].day, columns[-1].day, translate)),
         week=week,
         columns=columns,
-        is_list=any(block.lanes > LANES_MAX for column in columns for block in column.blocks),
+        is_list=any(block.lanes * block.room_count > LANES_MAX for column in columns for block in column.blocks),
         hours=hours,
         now_on=partial(current_time_css_classes, context.builder.now, hours=hours),
         position=position_css_classes,
@@ -139,10 +136,11 @@ def _requests_for_subject(history: RequestHistory, kind: str, name: str) -> set[
     requests: set[int] = set()
     for term in history.terms:
         if kind == PROGRAM:
-            requests |= program_requests(history, term, name)
+            requests |= course_booking_numbers(history, term, name)
+        elif kind == SECTION:
+            requests |= section_booking_numbers(history, term, name)
         else:
-            requests_by_name = requests_by_section_name if kind == SECTION else instructor_requests
-            requests.update(requests_by_name(history, term).get(name, ()))
+            requests.update(instructor_requests(history, term).get(name, ()))
     return requests
 
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
 from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, select_sections
+from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
 from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE
 from ops.web.views.links import PROGRAM, ROOM, SECTION
@@ -17,8 +16,6 @@ from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import schedule_context
 from projections.rooms.domain.origin import short_digest
 from projections.rooms.history.store import RequestHistory
-
-_FILTERS: Final = {ROOM: "room", PROGRAM: "program", SECTION: "section"}
 
 
 def render_calendar_file(
@@ -29,11 +26,15 @@ def render_calendar_file(
 
     context = schedule_context(request, history, map_builder, audience)
     term = context.schedule.term
-    kind = next((kind for kind in _FILTERS if request.query_params.get(kind)), None)
+    kind = next((kind for kind in (ROOM, PROGRAM, SECTION) if request.query_params.get(kind)), None)
     if kind is None or context.schedule.calendar is None or term not in history.terms:
         raise HTTPException(404)
     name = request.query_params[kind]
-    selection = select_sections(history, term, **{_FILTERS[kind]: name})
+    if kind == ROOM:
+        selection = select_sections(history, term, room=name)
+    else:
+        find_numbers = course_booking_numbers if kind == PROGRAM else section_booking_numbers
+        selection = select_sections(history, term, numbers=find_numbers(history, term, name))
     if not (selection.sections or selection.rooms):
         raise HTTPException(404, context.builder.translate("week.none_such", name=name))
     stamp = ChangeStamp(len(history.directory.earlier_time_zones), int(context.builder.now.timestamp()) * 1_000_000)

@@ -14,6 +14,7 @@ from ops.web.views.links import BUILDING, INSTRUCTOR, PROGRAM, ROOM, SECTION
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.schedule_blocks import Audience
 from ops.web.views.schedule_context import ScheduleContext, schedule_context
+from ops.web.views.word_search import matches_all_words
 from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.timetable import course_titles, instructor_requests, requests_by_section_name
@@ -52,9 +53,11 @@ def render_search_page(
     matches = [subject for subject in found if search_key(subject.name) == wanted]
     # Names such as `A-11` and `A1-1` differ only in what the search ignores.
     exact = [subject for subject in matches if fold_for_search(subject.name) == fold_for_search(text)]
-    if (exact or len(matches) == 1) and ("de" in params or not classes):
+    is_class_name = any(found_class.has_phrase for found_class in classes)
+    if (exact or len(matches) == 1) and ("de" in params or not is_class_name):
         return RedirectResponse(schedule_url((exact or matches)[0]), 303)
-    schedules = [subject for subject in found if subject.kind != SECTION]
+    found += [subject for subject in subjects if matches_all_words(text, (subject.name, subject.title))]
+    schedules = [subject for subject in dict.fromkeys(found) if subject.kind != SECTION]
     return render_template(
         request,
         "rooms/search.html",
