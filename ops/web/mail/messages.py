@@ -8,7 +8,7 @@ from typing import Final
 from nodes.config.mail import MailConfig
 from ops.text.translations import get_translations
 from ops.web.mail.addresses import address_of_person, staff_addresses
-from ops.web.mail.notice_texts import describe_notice, describe_term_dates, loses_room
+from ops.web.mail.notice_texts import describe_notice, describe_term_dates, loses_room, name_with_title
 from ops.web.mail.relay import Draft
 from ops.web.views.links import request_url
 from projections.rooms.domain.accounts import is_within_domain
@@ -117,7 +117,7 @@ class _MessageWriter:
             return new_dates[0] if len(new_dates) == 1 else self._translate("mail.subject.dates")
         kinds = {"no_room" if loses_room(notice, self._now) else notice.kind for notice in own_notices}
         kind = kinds.pop() if len(kinds) == 1 else "mixed"
-        name = own_notices[0].change.after.full_name
+        name = name_with_title(own_notices[0].change.after)
         return self._translate(f"mail.subject.{kind}", count=len(own_notices), name=name)
 
 

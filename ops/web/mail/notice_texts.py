@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from ops.services.calendars.class_bookings import is_short_booking
 from ops.text.actors import person_in_words, role_in_words
 from ops.text.amendments import summarize_meetings
 from ops.text.dates import booked_times_in_words, date_range_in_words, meeting_in_words, timestamp_in_words
@@ -14,7 +15,7 @@ from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
 from ops.web.views.own_bookings import reason_for_owner
 from projections.rooms.domain.catalog import positions_in
-from projections.rooms.domain.effects import BookingEffect, Meetings
+from projections.rooms.domain.effects import BookingEffect, BookingState, Meetings
 from projections.rooms.domain.moment import Moment
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.term_rules import BEGUN, ROOM_CLOSED, find_break
@@ -41,13 +42,15 @@ def describe_notice(
     before, after = notice.change
     has_ended = notice.kind in (notices.REJECTED, notices.EXPIRED, notices.CANCELLED)
     when, rooms = _times_and_rooms(before if has_ended else after, now, translate)
-    lines = [after.full_name, translate("mail.when", when=when, term=after.term.name)]
+    lines = [name_with_title(after), translate("mail.when", when=when, term=after.term.name)]
 
     is_replacement = before.row != after.row  # it may have only a part of the old booking's meetings
     if notice.kind == notices.CHANGED and not is_replacement:
+        lines += _describe_all_rooms(after, now, translate)
         lines += _describe_change(notice.change, now, translate, is_personal=is_personal)
     else:
-        lines.append(translate("mail.where", rooms=rooms))
+        room_lines = _describe_all_rooms(before if has_ended else after, now, translate)
+        lines += room_lines or [translate("mail.where", rooms=rooms)]
     if notice.kind == notices.APPROVED and after.revision_seqs:
         change = BookingStep(after.at(after.confirmed_seq), after)
         lines += _describe_change(change, now, translate, is_personal=is_personal)
@@ -69,6 +72,40 @@ def describe_notice(
     return lines
 
 
+def name_with_title(booking: Booking) -> str:
+    """Add the title to the name of a short booking, because an exam has the same name as its class."""
+    title = " ".join(booking.requirements.title.split())  # a subject cannot have line breaks
+    if is_short_booking(booking) and title not in booking.full_name:
+        return f"{booking.full_name} ({title})"
+    return booking.full_name
+
+
+def _describe_all_rooms(booking: Booking, now: Moment, translate: Translations) -> list[str]:
+    """List the rooms of a short booking or of one in several rooms, because a change does not name those that stay."""
+    may_be_exam = is_short_booking(booking) and not booking.owner
+    if not (may_be_exam or booking.headcount or booking.room_count > 1):
+        return []
+    state = without_ended_meetings(booking.to_state(), now)
+    times_by_rooms = _group_meetings_by_rooms(state)
+    lines = []
+    for rooms, times in times_by_rooms.items():
+        if rooms:
+            line = translate("mail.where", rooms=", ".join(rooms))
+            if len(times_by_rooms) > 1:
+                line += f" ({booked_times_in_words(state.dated_times(times), translate)})"
+            lines.append(line)
+    return lines
+
+
+def _group_meetings_by_rooms(state: BookingState) -> dict[tuple[str, ...], Times]:
+    groups: dict[tuple[str, ...], Times] = {(): state.meetings}
+    for room, room_times in state.rooms_during(state.meetings).items():
+        with_room = {(*rooms, room.id): times & room_times for rooms, times in groups.items()}
+        without_room = {rooms: times - room_times for rooms, times in groups.items()}
+        groups = {rooms: times for rooms, times in (with_room | without_room).items() if times}
+    return groups
+
+
 def _times_and_rooms(booking: Booking, now: Moment, translate: Translations) -> tuple[str, str]:
     state = without_ended_meetings(booking.to_state(), now)
     rooms = abbreviate_room_ids([room.id for room in state.rooms_during(state.meetings)])
@@ -78,7 +115,7 @@ def _times_and_rooms(booking: Booking, now: Moment, translate: Translations) -> 
 def _describe_handover(notice: Notice, now: Moment, translate: Translations) -> list[str]:
     """Return the lines for an instructor. They omit the reason, which is often about a colleague."""
     before, after = notice.change
-    lines = [after.full_name]
+    lines = [name_with_title(after)]
     if notice.lost:
         when = booked_times_in_words(after.dated_times(notice.lost), translate)
         if before.hours != after.hours and not without_ended_meetings(after.to_state(), now).meetings:
@@ -91,7 +128,10 @@ def _describe_handover(notice: Notice, now: Moment, translate: Translations) -> 
         lines.append(translate("mail.where", rooms=rooms or translate("effects.no_room")))
     # The meetings that the instructor keeps may have changed too.
     if all(without_ended_meetings(booking.to_state(), now).meetings for booking in (before, after)):
-        lines += _describe_change(notice.change, now, translate, is_personal=True, omit=notice.gained | notice.lost)
+        handed_over = notice.gained | notice.lost
+        if changes := list(_describe_change(notice.change, now, translate, is_personal=True, omit=handed_over)):
+            lines += changes
+            lines += [line for line in _describe_all_rooms(after, now, translate) if line not in lines]
     return [*lines, translate("mail.next.contact", faculty=after.faculty)]
 
 

@@ -134,7 +134,8 @@ class Relay:
                 code, reply = error.recipients[recipient]
                 at_recipient = True
             except smtplib.SMTPDataError as error:
-                code, reply = error.smtp_code, bytes(error.smtp_error)  # type: ignore[arg-type]
+                code = error.smtp_code
+                reply = bytes(error.smtp_error)  # type: ignore[arg-type]
                 at_recipient = False
             if code in (_CLOSING, _AUTHENTICATION_REQUIRED):  # these concern the session, not the message
                 raise smtplib.SMTPResponseException(code, reply)

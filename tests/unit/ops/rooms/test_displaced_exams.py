@@ -22,8 +22,8 @@ def change_room(*words):
     assert outcome.status == 0, outcome
 
 
-def book(people):
-    options = "--seats", people, "--when", "2035-10-08 8-10", "--transaction-id", "exam", "--account", "ana@example.edu"
+def book(people, when="2035-10-08 8-10"):
+    options = "--seats", people, "--when", when, "--transaction-id", "exam", "--account", "ana@example.edu"
     assert run_command("request", "Final", "--spread", "--faculty", 1, *options).status == 0
 
 
@@ -59,6 +59,29 @@ def test_lecturer_is_told_how_many_have_no_seat(campus):
     change_room("close", "Large", "--move", "--allow-unplaced")
     drafts = draft_messages(campus.history, MAIL, campus.history.seq, campus.history.seq)
     assert "50 people have no seat" in drafts["owner:ana@example.edu"].body
+
+
+def mail_about_closure(campus):
+    change_room("close", "Small", "--on", "2035-10-08", "--move")
+    return draft_messages(campus.history, MAIL, campus.history.seq, campus.history.seq)
+
+
+def test_mail_names_the_title_and_the_rooms_that_an_exam_keeps(campus):
+    row = "Optics,Final exam,105,2035-10-08,08:00,10:00,ana@example.edu"
+    Path("exams.csv").write_text(f"Course,Title,Students,Date,Start,End,accounts\n{row}")
+    assert run_command("import", "exams.csv", "--faculty", 1, "--spread", "--yes").status == 0
+    drafts = mail_about_closure(campus)
+    for draft in (drafts["owner:ana@example.edu"], drafts["faculty:1"]):
+        assert draft.subject == "Room booking changed: Optics (Final exam)"
+        assert draft.body.startswith("Optics (Final exam)\n")
+        assert "\nWhere: Medium, Large\n" in draft.body
+
+
+def test_mail_names_the_rooms_of_each_sitting(campus):
+    book(105, "2035-10-08 8-10, 2035-10-15 8-10")
+    body = mail_about_closure(campus)["owner:ana@example.edu"].body
+    assert "Where: Medium, Large (October 8" in body
+    assert "Where: Small, Large (October 15" in body
 
 
 def test_room_list_and_explanation_count_the_people_whom_a_smaller_room_unseats(campus):
