@@ -239,3 +239,17 @@ def test_cluster_without_notices_logs_no_position(campus, server):
         campus.wait_until_finished()
         assert metrics(interface.http)["aulario_mail_errors_total"] == 0
     assert (len(campus.positions()), server.messages) == (count, [])
+
+
+def test_preview_of_a_break_says_whether_lecturers_are_notified(campus, server):
+    campus.open_term("pause", ["Sauce"])
+    page = Site(campus.cluster).browse("/periodos/fechas?periodo=pause", language="en")
+    campus.cluster.set_time(f"{page.value('#desde')} 07:00")
+    fields = {"pausa": "Strike", "inicio": page.value("#desde"), "fin": page.value("#hasta")}
+    request = "request", "--faculty", 1, "--term", "pause"
+    campus.run(*request, "Logic", 1, 0, "--when", "Mo 8-9")
+    assert "the classes list no accounts" in page.post(page.url, fields).text
+    campus.run(*request, "Ethics", 1, 0, "--when", "Tu 8-9", "--account", "ines@example.edu")
+    assert "are notified by email" in page.post(page.url, fields).text
+    page.post(page.url, fields | {"confirma": "1"})
+    assert "Strike" in wait_for_mail(server, "ines@example.edu")["Subject"]

@@ -21,7 +21,7 @@ def test_room_import_replaces_sample_rooms_and_asks_about_renamed_allocated_room
 
     site.run(*request, "--new")
     preview_rooms(page, "2030-3", ROOMS.replace("101", "101 Turing"))
-    assert "Un aula asignada no está en el archivo. ¿Cambió de nombre?" in page.text("fieldset")
+    assert "Un aula reservada no está en el archivo. ¿Cambió de nombre?" in page.text("fieldset")
     check_look(page, "renamed-room")
     page.check("101 Turing es el aula 101")
     page.click("Usar estas aulas")

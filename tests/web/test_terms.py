@@ -319,7 +319,7 @@ def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(site,
     assert b"\r\nRRULE:FREQ=WEEKLY;BYDAY=MO,WE;UNTIL=20321127T235959\r\n" in page.click("Descargar").content
 
     page.goto("/reparto?periodo=2032-2")
-    assert page.texts("#shares tbody td") == ["Ciencias", "1", "1"]
+    assert page.texts("#shares tbody td") == ["Ciencias", "1"]
     check_look(page, "shares")
     page.click("Por facultad")
     page.fill("Horario de apertura", "lun 8-12")
@@ -328,3 +328,13 @@ def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(site,
     page.fill("Horario de apertura", "LMV 8-12")
     page.press_enter("Horario de apertura")
     assert "M" in page.text("#unclear")
+
+
+def test_publishing_without_a_public_timetable_names_the_missing_step(site, browse, check_look):
+    site.run("term", "dates", "2039-1", "2039-02-07", "2039-05-27")
+    page = browse("/periodos/reglas?periodo=2039-1")
+    page.check("[value=published]")
+    page.submit()
+    assert "public_timetable = true" in page.text("#visibility")
+    assert not page.count("#visibility a")
+    check_look(page, "published-privately")

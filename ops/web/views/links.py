@@ -7,6 +7,10 @@ from functools import lru_cache
 from typing import Final
 from urllib.parse import quote_plus
 
+from starlette.requests import Request
+
+from nodes.config.cluster import HOST
+
 BOOKING_PATH: Final = "/pedir/aula"
 MEETING_PATH: Final = "/reunion"
 SEARCH_PATH: Final = "/aulas/buscar"
@@ -88,3 +92,13 @@ def format_time_input(minutes: int) -> str:
 @lru_cache(maxsize=1_024)  # the thousands of links of a day grid repeat the same values
 def _url_quote(value: str) -> str:
     return quote_plus(value, safe=":")
+
+
+def absolute_url(request: Request, path: str) -> str:
+    """Return a URL to pass on to other people, with the host under which the user reached this server."""
+    return f"{request.url.scheme}://{request.headers['host']}{path}"
+
+
+def is_local_address(request: Request) -> bool:
+    """Return whether an `absolute_url` works only on the server's own machine."""
+    return request.url.hostname in (HOST, "localhost", "::1")

@@ -298,7 +298,8 @@ class RoomMapBuilder:
         return bool(booking.hours or (booking.revision_seqs and schedule_of(history, booking.number).is_split))
 
     def _build_cells(self, rooms: Sequence[RoomState], closures: Mapping[str, RoomClosure]) -> Sequence[RoomCell]:
-        owners = {number: self._occupying_program(number) for number in {room.request for room in rooms}}
+        numbers = {room.request for room in rooms}
+        owners = {number: self._occupying_program(number) for number in numbers}
         return [
             RoomCell(room, state, is_mobile, owners[request], request, closures.get(room.id))
             for room, state, request, is_mobile in rooms

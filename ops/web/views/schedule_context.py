@@ -67,7 +67,8 @@ class ScheduleContext(NamedTuple):
             return translate("schedule.undated", term=term)
         day = next((day for day in days if day in calendar), None)
         if day is None:
-            first, last = (f"{date_in_words(end, translate)} ({end.year})" for end in (calendar.first, calendar.last))
+            first = f"{date_in_words(calendar.first, translate)} ({calendar.first.year})"
+            last = f"{date_in_words(calendar.last, translate)} ({calendar.last.year})"
             return translate("schedule.outside", term=term, first=first, last=last)
         return translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
 

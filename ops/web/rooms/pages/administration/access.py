@@ -18,7 +18,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text, find_name_error, normalize_nfc
-from nodes.config.cluster import HOST, ClusterConfig
+from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
@@ -45,6 +45,7 @@ from ops.web.routes import Access, PageRoute
 from ops.web.server import get_site_context, render_template, translations_for
 from ops.web.sessions import LOCAL_ONLY, SIGN_IN, signed_in_user
 from ops.web.views.faculty_order import ordered_faculties
+from ops.web.views.links import absolute_url, is_local_address
 from ops.web.views.paging import Page, select_page
 from projections.rooms.domain.accounts import account_of
 from projections.rooms.history.store import RequestHistory
@@ -113,7 +114,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             "token_name_max": tokens.NAME_CHARS_MAX,
             "link_days": LINK_DAYS,
             "session_days": SESSION_DAYS,
-            "is_local": request.url.hostname in (HOST, "localhost", "::1"),
+            "is_local": is_local_address(request),
             "is_timetable_public": config.web.public_timetable,
             "errors": {},
             "link": None,
@@ -211,7 +212,7 @@ def build_routes(config: ClusterConfig, history: RequestHistory) -> Sequence[Pag
             except KeysError:
                 errors["rol"] = translate("access.no_key")
             else:  # a redirect would put the code in a URL that servers log
-                url = f"{request.url.scheme}://{request.headers['host']}{SIGN_IN}#{code}"
+                url = absolute_url(request, f"{SIGN_IN}#{code}")
                 return render_access_page(request, link=_NewLink(name, url, code))
         typed = {"name": name[:NAME_CHARS_MAX], "role": role, "faculty": faculty, "questioned": questioned}
         return render_access_page(request, 400, "rooms/access.html", errors=errors, **typed)

@@ -68,7 +68,8 @@ class LogFilters:
         end = seqs.stop if before is None else min(before, seqs.stop)
         shown_seqs = filter(self._is_event_shown, self.selection.newest_first(seqs.start - 1, max(end - 1, 0)))
         reader = EventLogReader(self._history)
-        return [event for seq in islice(shown_seqs, limit) if (event := reader.event(seq))]
+        events = map(reader.event, islice(shown_seqs, limit))
+        return [event for event in events if event]
 
     def import_choices(self) -> Iterator[tuple[str, BookingStep]]:
         """Yield each import's id and first step, newest first."""

@@ -105,10 +105,12 @@ def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iter
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync_server_names(answers, server) for server in servers if server["active"]), set())
     for node in servers:
-        role = (
-            "serves" if node["active"] or node["lacks_copies"] else "copies" if node["name"] in copies else "catches_up"
-        )
-        role = role if node["alive"] else "silent"
+        if not node["alive"]:
+            role = "silent"
+        elif node["active"] or node["lacks_copies"]:
+            role = "serves"
+        else:
+            role = "copies" if node["name"] in copies else "catches_up"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield ProcessRow(
             translate("system.server", name=node["name"]),

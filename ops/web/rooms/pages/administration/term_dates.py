@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 from uuid import uuid4
 
@@ -12,12 +13,14 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import Res
-from ops.config.time_zone import configured_zone
+from ops.config.time_zone import configured_zone, current_moment, today
 from ops.log.logged_settings import logged_settings_from_history
 from ops.services.errors import InvalidInput
 from ops.services.plans import CommandPlan
+from ops.services.terms.break_preview import BreakPreview, count_classes, preview_break
 from ops.services.terms.date_changes import DateChange, dates_command, plan_dates
 from ops.services.terms.term_warnings import term_warnings
 from ops.services.terms.time_zone import list_zone_names, plan_time_zone
@@ -32,7 +35,7 @@ from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.drafts import start_as_draft
 from ops.web.rooms.pages.administration.first_steps import first_steps
 from ops.web.routes import Access, PageRoute
-from ops.web.server import render_template, translations_for
+from ops.web.server import render_page_in_worker, render_template, translations_for
 from ops.web.sessions import current_user, signed_in_user
 from ops.web.views.links import BOOKING_PATH, url_with_query
 from ops.web.views.localization import blocking_request, refusal_in_words
@@ -41,7 +44,7 @@ from projections.rooms.commands import ACCEPTED
 from projections.rooms.decisions.term_dates import changed_calendar
 from projections.rooms.directory.events import TimeZoneChosen
 from projections.rooms.domain.effects import BookingEffect
-from projections.rooms.domain.term_calendar import InvalidCalendar, InvalidDates
+from projections.rooms.domain.term_calendar import Break, InvalidCalendar, InvalidDates, TermCalendar, parse_break
 from projections.rooms.events import TermDated
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.effects import effects_of_event
@@ -49,7 +52,9 @@ from projections.rooms.queries.effects import effects_of_event
 PATH: Final = "/periodos/fechas"
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[PageRoute]:
+def build_routes(
+    config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender
+) -> Sequence[PageRoute]:
     """Return the routes of the page that edits a term's dates."""
 
     async def show_dates_form(
@@ -66,10 +71,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             (term_break, date_range_in_words(term_break.first, term_break.last, translate))
             for term_break in (calendar.breaks if calendar else ())
         ]
-        effects = [
-            (effect.name, list(schedule_changes_in_words(effect, translate)))
-            for effect in _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
-        ]
+        effects = _effects_of_date_change(follower.history, request.query_params.get("evento", ""))
         return render_template(
             request,
             "rooms/term_dates.html",
@@ -84,15 +86,30 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             saved_zone=configured_zone(),
             typed=form_values or {},
             is_saved="hecho" in request.query_params and not error,
-            effects=effects,
+            effects=[(effect.name, list(schedule_changes_in_words(effect, translate))) for effect in effects],
+            class_count=count_classes(effects),
             warnings=list(term_warnings(follower.history, term, translate)),
             steps=first_steps(current_user(request), follower.history, map_builder, term),
             action=url_with_query(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )
 
+    def show_break_preview(request: Request, term: str, calendar: TermCalendar, new_break: Break) -> Response:
+        preview = preview_break(follower.history, term, calendar, current_moment())
+        return render_template(
+            request,
+            "rooms/break_preview.html",
+            term=term,
+            new_break=new_break,
+            dates=date_range_in_words(new_break.first, new_break.last, translations_for(request)),
+            preview=preview,
+            notification_key=_notification_key(config, follower.history.is_published(term), preview),
+        )
+
     async def save_dates(request: Request) -> Response:
         term = require_term(request, map_builder)
         form = await read_form(request)
+        if "edita" in form:
+            return await show_dates_form(request, form_values=form)
         translate = translations_for(request)
         zone = clean_text(str(form.get("zona", "")))
         zone_plan = None
@@ -111,9 +128,14 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
         is_new_term = term not in follower.history.terms
         plan = plan_dates(action.person.actor, term, _date_change_from_form(form))
         try:  # The servers check this too, but explain it only in English.
-            changed_calendar(map_builder.calendar(term), dates_command(plan.command))
+            calendar = changed_calendar(map_builder.calendar(term), dates_command(plan.command))
         except InvalidDates as error:
             return await show_dates_form(request, _describe_date_error(error, translate), form)
+        is_running = not is_new_term and follower.history.terms[term].closed_seq is None and today() in calendar
+        if plan.command.pauses and is_running and "confirma" not in form:
+            new_break = parse_break(plan.command.pauses[0])
+            show_preview = partial(show_break_preview, term=term, calendar=calendar, new_break=new_break)
+            return await render_page_in_worker(show_preview)(request)
         answer = await action.send(sender, plan.command, plan.role)
         if answer is None:
             return await show_dates_form(request, translate("terms.unknown"), form)
@@ -154,6 +176,15 @@ def require_term(request: Request, map_builder: RoomMapBuilder) -> str:
     if not map_builder.has_term(term):
         raise HTTPException(404, translations_for(request)("rooms.no_term", term=term))
     return term
+
+
+def _notification_key(config: ClusterConfig, is_published: bool, preview: BreakPreview) -> str:
+    """Return the key of the sentence that says whether lecturers get mail about a break."""
+    if not is_published:
+        return "term_dates.preview.draft"
+    if config.mail is None:
+        return "term_dates.preview.no_mail"
+    return "term_dates.preview.notified" if preview.has_accounts else "term_dates.preview.no_accounts"
 
 
 def _booking_url(request: Request) -> str:

@@ -10,6 +10,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 
 from es.name_validation import clean_text
+from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
 from ops.lists.tables.cells import split_labels
 from ops.services.terms.term_rules import (
@@ -28,9 +29,10 @@ from ops.web.actions.page_action import PageAction
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.administration.term_dates import require_term
+from ops.web.rooms.pages.schedules import public_timetable
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
-from ops.web.views.links import RULES_PATH, url_with_query
+from ops.web.views.links import RULES_PATH, absolute_url, is_local_address, url_with_query
 from ops.web.views.localization import refusal_in_words
 from ops.web.views.room_map import RoomMapBuilder
 from projections.rooms.domain.term_rules import (
@@ -49,7 +51,9 @@ _LIMITS: Final = {"longest_hours": LONGEST_HOURS, "days_ahead": DAYS_AHEAD}
 _ROOM_LISTS: Final = ("request_rooms", "without_approval")
 
 
-def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[PageRoute]:
+def build_routes(
+    config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender
+) -> Sequence[PageRoute]:
     history = follower.history
 
     def render_form(request: Request, term: str, values: Mapping[str, str], errors: Mapping[str, str]) -> Response:
@@ -66,6 +70,10 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: Com
             optional=_LIMITS,
             warnings=list(term_warnings(history, term, translations_for(request))),
             room_lists=_ROOM_LISTS,
+            is_published=history.is_published(term),
+            is_timetable_public=config.web.public_timetable,
+            timetable_url=absolute_url(request, url_with_query(public_timetable.PATH, {"periodo": term})),
+            is_local=is_local_address(request),
         )
 
     async def show_form(request: Request) -> Response:

@@ -69,6 +69,7 @@ class TermRow(NamedTuple):
     taken_rooms: int
     state: str
     calendar: TermCalendar | None
+    has_meeting_times: bool = False
 
 
 class CatalogUpload(NamedTuple):
@@ -285,9 +286,14 @@ def build_routes(
 def _term_row(term_name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
     term_history = follower.history.terms.get(term_name)
     counts = map_builder.get_room_map(term_name).count_by_state()
-    state = "not_begun" if term_history is None else "open" if term_history.closed_seq is None else "closed"
+    state = "not_begun"
+    if term_history is not None:
+        state = "open" if term_history.closed_seq is None else "closed"
+    has_meeting_times = map_builder.grid_extent(term_name) is not None
     total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)
-    return TermRow(term_name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(term_name))
+    return TermRow(
+        term_name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(term_name), has_meeting_times
+    )
 
 
 def _building_rows(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]]:

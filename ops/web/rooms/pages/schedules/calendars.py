@@ -75,7 +75,8 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
 
     def read_selection(request: Request) -> _Selection:
         room_map = room_map_for_request(request, map_builder)
-        names = {kind: name for kind, key in _PARAMETERS.items() if (name := request.query_params.get(key))}
+        params = request.query_params
+        names = {kind: params[key] for kind, key in _PARAMETERS.items() if params.get(key)}
         sections = select_sections(history, room_map.term, **names) if room_map.has_begun else TermSections(None, ())
         known_names = {
             ROOM: {cell.room.id for cell in room_map.cells},

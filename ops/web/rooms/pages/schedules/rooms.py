@@ -162,11 +162,10 @@ def build_routes(config: ClusterConfig, follower: LogFollower, map_builder: Room
         search = _parse_room_filter(request)
         matching_rooms = _matching_rooms(room_map, group_rooms_by_building(room_map, translate, search))
         headings, rows = _build_room_table(follower, room_map, map_builder.bookings(room_map), translate, search)
-        links = {
-            cell.room.id: Markup('<a href="{}">{}</a>').format(url, translate("schedule.book"))
-            for cell in room_map.cells
-            if cell.state == FREE and (url := _booking_form_url(map_builder, room_map, cell, search))
-        }
+        links = {}
+        for cell in room_map.cells:
+            if cell.state == FREE and (url := _booking_form_url(map_builder, room_map, cell, search)):
+                links[cell.room.id] = Markup('<a href="{}">{}</a>').format(url, translate("schedule.book"))
         if links and signed_in_audience(request, config).may_book:
             room_column = _COLUMNS.index("rooms.room")
             headings = [*headings, translate("schedule.booking")]
@@ -244,19 +243,24 @@ def _build_room_table(
         for labeled in building.rooms
         if labeled.is_match
     }
-    rows = [
-        _room_cells(cell, translate) | (_booking_cells(follower, booking, translate, is_export) if booking else {})
-        for cell in room_map.cells
-        for booking in [candidate for candidate in bookings.get(cell.room.id, ()) if candidate.overlaps(room_map.hours)]
-        or (None,)
-    ]
+    rows = []
+    for cell in room_map.cells:
+        room_cells = _room_cells(cell, translate)
+        overlapping = [booking for booking in bookings.get(cell.room.id, ()) if booking.overlaps(room_map.hours)]
+        rows += [room_cells | _booking_cells(follower, booking, translate, is_export) for booking in overlapping]
+        if not overlapping:
+            rows.append(room_cells)
     keys = list(_COLUMNS)
     for columns in _OPTIONAL_COLUMNS:
         keys += columns if any(row.get(columns[-1]) for row in rows) else ()
     keys += ["placements.display_name"] if is_export else []
-    return list(map(translate, keys)), [
-        [row.get(key, "") for key in keys] for row in rows if row["rooms.room"] in matching_ids
-    ]
+    table = []
+    for row in rows:
+        if row["rooms.room"] in matching_ids:
+            table.append([row.get(key, "") for key in keys])
+    if not is_export:  # downloads keep the old heading, because spreadsheets refer to it
+        keys[keys.index("request.program")] = "request.course"
+    return list(map(translate, keys)), table
 
 
 def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+from operator import itemgetter
 from typing import Final
 from urllib.parse import urlencode
 
@@ -121,7 +122,8 @@ def _count_rooms_by_faculty(utilization_of: UtilizationQuery) -> Sequence[Sequen
     for faculty, _, kind in rooms:
         counts[faculty][kind] += 1
     most_first = sorted(counts.items(), key=lambda item: (-item[1].total(), item[0]))
-    return [(faculty, count.total(), *(count[kind] for kind in KINDS)) for faculty, count in most_first]
+    counts_by_kind = itemgetter(*KINDS)
+    return [(faculty, count.total(), *counts_by_kind(count)) for faculty, count in most_first]
 
 
 def _room_usage_kind(usage: RoomUsage) -> str:

@@ -299,7 +299,8 @@ def _build_download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -
         rows = [timetable_row(follower.history, meeting, translate) for meeting in meetings]
         extra_columns = [*non_empty_columns(rows, APPENDED_COLUMNS), "display_name"]
         headings = [*map(translate, HEADS), *(translate(f"placements.{column}") for column in extra_columns)]
-        cells = [[row.get(column) for column in (*COLUMNS, *extra_columns)] for row in rows]
+        columns = (*COLUMNS, *extra_columns)
+        cells = [list(map(row.get, columns)) for row in rows]
         return table_download_response(name, request.url.path, headings, cells)
 
     return [PageRoute(f"{PATH}.{kind}", download_timetable, Access.STAFF) for kind in EXPORTS]
