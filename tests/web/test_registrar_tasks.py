@@ -156,6 +156,27 @@ def test_closure_names_its_room_and_folds_the_others(browse, course, term):
     assert page.is_checked(room)
 
 
+@pytest.mark.parametrize(
+    ("action", "fields", "days"),
+    [
+        ("cerrar", {"#hasta": "2026-10-30"}, "October 14 to 30"),
+        ("cerrar", {}, "October 14 to"),
+        ("cerrar", {"#durante": "Tu 10-12"}, "October 20 to"),
+        ("cerrar", {"#desde": "2026-10-05", "#hasta": "2026-10-30"}, "October 5 to 30"),
+        ("mover", {"#hasta": "2026-10-30"}, "October 14 to 30"),
+    ],
+)
+def test_heading_names_the_days_that_change(browse, course, term, action, fields, days):
+    room = course.text("h1").rpartition(" ")[2]
+    page = browse(f"/aulas/corregir?periodo={term}&accion={action}&aula={room}", language="en")
+    for name, value in {**fields, "#motivo": "flood"}.items():
+        page.fill(name, value)
+    page.submit()
+    assert days in page.text("h1")
+    page.submit()
+    assert "Done." in page.text("#summary") and days in page.text("h1")
+
+
 def test_strongest_green_means_that_all_rooms_are_free(browse, course, term):
     cells = browse(f"/hoy?periodo={term}&fecha=2026-10-20").find_all(".hourly tbody tr")[0].find_all("td")
     assert {(cell.text(), cell["class"]) for cell in cells} == {("3", "free-4"), ("2", "free-3")}

@@ -54,11 +54,10 @@ def room_choices(
     rooms = {cell.room.id: cell.room for cell in current_map.cells}
     if action == MOVE:
         free_rooms = _free_rooms(current_map, map_builder, departing_occupants)
-        capacity_warnings = {
-            room: note
-            for room in free_rooms
-            if (note := _capacity_warning(departing_occupants, rooms[room], translate))
-        }
+        capacity_warnings = {}
+        for room in free_rooms:
+            if warning := _capacity_warning(departing_occupants, rooms[room], translate):
+                capacity_warnings[room] = warning
         return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
     if action == CLOSE:
         offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
@@ -125,7 +124,11 @@ def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, departing_occ
         if needs_all_week
         else [map_builder.get_room_map(current_map.term, hours=period.times) for period in periods] or [current_map]
     )
-    return set.intersection(*({cell.room.id for cell in room_map.cells if cell.state == FREE} for room_map in maps))
+    return set.intersection(*map(_free_room_ids, maps))
+
+
+def _free_room_ids(room_map: RoomMap) -> set[str]:
+    return {cell.room.id for cell in room_map.cells if cell.state == FREE}
 
 
 def _capacity_warning(occupants: Sequence[Occupant], room: Room, translate: Translations) -> str:

@@ -43,7 +43,7 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.placements import append_date_limits
 from ops.text.room_ranges import abbreviate_room_ids
 from ops.text.translations import Translations
-from ops.web.actions.commands import REOPEN, CommandSender, principal_for_release
+from ops.web.actions.commands import CLOSE, REOPEN, CommandSender, principal_for_release
 from ops.web.actions.page_action import PageAction
 from ops.web.actions.permissions import principal_for_undo
 from ops.web.actions.unconfirmed_corrections import (
@@ -119,15 +119,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         command = pending_correction.command
         calendar = pending_correction.calendar
         rows = list(_affected_section_rows(pending_correction, translate))
-        title = translate(f"preview.titles.{pending_correction.origin.kind}", subject=pending_correction.origin.subject)
         return render_template(
             request,
             "rooms/correction_preview.html",
             pending=pending_correction,
             kind=pending_correction.origin.kind,
-            title=append_date_limits(
-                title, DatedTimes(correction_times(command._replace(since=""), calendar), (), calendar), translate
-            ),
+            title=_title_with_dates(pending_correction, translate),
             warnings=previews.warnings(pending_correction, translate),
             reason_readers=previews.reason_readers(pending_correction),
             scope_note=_scope_note(command, translate),
@@ -164,10 +161,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         pending_correction.is_sent, message = True, correction_request(command)
         answer = await action.send(sender, message, principal(command.actor))
         if isinstance(answer, TermChangeReply):
-            pending_correction.command, pending_correction.result_seq = (
-                command,
-                answer.receipt.seq if answer.receipt else 0,
-            )
+            pending_correction.command = command
+            pending_correction.result_seq = answer.receipt.seq if answer.receipt else 0
             pending_correction.ignored_today = ignored_start_date_warning(message, answer) is not None
             if (
                 pending_correction.result_seq <= follower.history.seq
@@ -300,8 +295,23 @@ def _render_refusal_page(
     )
 
 
+def _has_chosen_times(command: CorrectPlacements) -> bool:
+    return command.at is not None or bool(command.first or command.last)
+
+
+def _title_with_dates(pending_correction: PendingCorrection, translate: Translations) -> str:
+    """Return the heading. That of a closure, or of a correction for chosen times, names the affected days."""
+    origin = pending_correction.origin
+    command = pending_correction.command
+    title = translate(f"preview.titles.{origin.kind}", subject=origin.subject)
+    if origin.kind != CLOSE and not _has_chosen_times(command):
+        return title
+    calendar = pending_correction.calendar
+    return append_date_limits(title, DatedTimes(correction_times(command, calendar), (), calendar), translate)
+
+
 def _scope_note(command: CorrectPlacements, translate: Translations) -> str:
-    if command.at is not None or command.first or command.last:
+    if _has_chosen_times(command):
         return translate("preview.limited")
     if command.since:
         return translate("correct.from_today", day=date_in_words(parse_date(command.since), translate))

@@ -246,13 +246,13 @@ def build_routes(
 
 def _parse_limits(fields: Mapping[str, object], translate: Translations) -> tuple[DayRange, Hours]:
     """Parse the fields in LIMITS. Raises InvalidInput."""
-    first, last, times_text = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
-    hours = parse_hours_input(times_text, translate)
+    texts = {name: str(fields.get(name, "")).strip()[:500] for name in LIMITS}
+    hours = parse_hours_input(texts["durante"], translate)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
-    days = DayRange(
-        _parse_optional_date(first), _parse_optional_date(last), whole_term=bool(fields.get(WHOLE_TERM_FIELD))
-    )
+    first = _parse_optional_date(texts["desde"])
+    last = _parse_optional_date(texts["hasta"])
+    days = DayRange(first, last, whole_term=bool(fields.get(WHOLE_TERM_FIELD)))
     return days, hours.hours
 
 
