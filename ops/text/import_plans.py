@@ -32,7 +32,7 @@ def section_name(program: str, requirements: Requirements | None) -> str:
 
 
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
-    """Say how many of the list's sections get a room, and how many only keep one because their change is refused."""
+    """Say how many of the list's sections get a room, and how many changes are refused, and how many lack seats."""
     total = len(preview.rows)
     refused_count = sum(row.is_refused and row.has_room for row in preview.rows)
     sentences = []
@@ -40,7 +40,18 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
         sentences.append(translate("plan.assigned", count=preview.assigned_count, total=total))
     if refused_count:
         sentences.append(translate("plan.refused_changes", count=refused_count))
-    return " ".join(sentences) or translate("plan.all_assigned", count=total)
+    if not sentences:
+        sentences.append(translate("plan.all_assigned", count=total))
+    if preview.crowded_count:  # moves concern the whole term, so this count includes other lists
+        sentences.append(translate("plan.crowded", count=preview.crowded_count))
+    elif crowded_count := _count_crowded_classes(preview):
+        sentences.append(translate("plan.crowded_in_list", count=crowded_count))
+    return " ".join(sentences)
+
+
+def _count_crowded_classes(preview: ListPreview) -> int:
+    """Count bookings instead of rows, because the rows of a cross-listed class share one."""
+    return len({row.request.key for row in preview.rows if row.too_small or row.is_over_capacity})
 
 
 def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:
@@ -71,21 +82,27 @@ def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
     return translate(key, day=date_in_words(preview.first_day, translate))
 
 
+def plan_obstacles_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:
+    """Yield sentences on what kept the plan from fitting more sections."""
+    plan = preview.plan
+    if plan is None:
+        return
+    if plan.timed_out and (preview.crowded_count or not plan.is_optimal):
+        yield translate("plan.timed_out")
+    if preview.moves_refused is not None:
+        yield translate("plan.moves_refused", reason=preview.moves_refused)
+
+
 def plan_quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:
     """Yield sentences on how good the plan is: whether it is optimal, and how it compares with file order."""
-    if preview.crowded_count:
-        yield translate("plan.crowded", count=preview.crowded_count)
     plan = preview.plan
     if plan is None:
         if preview.is_plan_dropped:
             yield translate("plan.dropped")
         return
-    if plan.timed_out and (preview.crowded_count or not plan.is_optimal):
-        yield translate("plan.timed_out")
+    yield from plan_obstacles_in_words(preview, translate)
     if all(preview.rows[index].is_known for index in preview.sections) and not preview.moves_refused:
         return  # it only tried earlier denials again
-    if preview.moves_refused is not None:
-        yield translate("plan.moves_refused", reason=preview.moves_refused)
     if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned_count:
         return  # the servers would refuse planned requests, for example in a closed term, so the figures do not apply
     if plan.unassigned:

@@ -1,4 +1,4 @@
-"""Upload a list that divides a section, or that lacks a member of a cross-listed class."""
+"""Upload a list again, with sections that are divided, missing or too large."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_division_without_a_spare_room_needs_a_complete_list(site, term, preview
     # Law takes the only room that Art's Monday part could use before the old booking is released.
     preview(ART + LAW).submit()
     page = preview(DIVIDED_ART + LAW)
-    assert page.text("#counts .changed") == "0 changed"
+    assert page.count("#counts .changed") == 0
 
     page.check("This list is complete")
     page.click("Update the preview")
@@ -68,7 +68,7 @@ def test_missing_member_is_reported_and_kept(site, term, preview):
     preview(BOTANY + ECOLOGY).submit()
     page = preview(BOTANY + LAW)
     assert page.text("#counts .missing") == "1 missing"
-    assert "Ecology 01" in page.text("#changes")
+    assert "Ecology 01" in page.text("#missing")
 
     page.submit()
     assert booked_classes(site, term) == [["Botany 01", "Ecology 01"], ["Law 01"]]
@@ -95,3 +95,64 @@ def test_online_row_releases_only_its_own_section(site, term, preview):
     page.click("Update the preview")
     page.submit()
     assert booked_classes(site, term) == [["Art 01"], ["Ethics 01"]]
+
+
+def hourly_rows(students=20):
+    """Return more rows than a preview shows unfolded."""
+    times = [f"{day} {hour}:00-{hour}:50" for day in ("We", "Th", "Fr") for hour in range(10, 20)]
+    return "".join(f"1,Music {number},01,{students},{when},\n" for number, when in enumerate(times))
+
+
+def test_missing_sections_of_other_courses_are_folded_unless_they_are_released(preview):
+    preview(hourly_rows() + LAW + "1,Law,02,20,Mo 10-12,\n").submit()
+    page = preview(LAW)
+    assert page.texts("#counts li") == ["1 unchanged", "31 missing"]
+    assert page.text("#missing h2") == "31 sections are missing from this list, and stay as they are"
+    assert page.texts("#missing > table a") == ["Law 02"]
+    assert page.count("#missing details:not([open]) tbody tr") == 30
+
+    page.check("[name=liberar]")
+    page.click("Update the preview")
+    assert page.text("#released h2") == "31 missing sections will be released"
+    names = page.texts("#released > table a")
+    assert (names[0], len(names), page.count("#missing")) == ("Law 02", 31, 0)
+    page.click("Release 31 bookings")
+    assert page.text("#released h2") == "31 missing sections were released"
+
+
+@pytest.mark.parametrize(
+    ("rows", "unfolded"),
+    [
+        ("1,ecology,02,15,Fr 8-10,\n", ["Botany 01 / Ecology 01"]),
+        (BOTANY + "1,Ecology,02,15,Fr 8-10,\n", ["Ecology 01"]),
+        (ART + "1,Law,01,20,Mo 8-10,Online\n", ["Law 01"]),
+        (BOTANY, []),
+    ],
+)
+def test_cross_listed_and_online_sections_belong_to_their_courses(preview, rows, unfolded):
+    preview(BOTANY + ECOLOGY + LAW).submit()
+    assert preview(rows).texts("#missing > table td:first-child") == unfolded
+
+
+def test_crowded_classes_are_counted_and_listed_first(preview):
+    preview(hourly_rows() + LAW).submit()
+    page = preview(hourly_rows(21) + LAW.replace(",20,", ",60,"))
+    assert page.text(".decision b") == "All 31 sections get a room. One section will be over capacity."
+    assert "Move others" in page.text(".remedy")
+    assert page.texts("#changes a")[0] == "Law 01"
+
+
+def test_class_that_is_kept_in_a_small_room_is_counted(preview):
+    page = preview(LAW.replace(",20,", ",60,"))
+    page.check("[name=conserva]")
+    page.click("Update the preview")
+    assert "One section will be over capacity." in page.text(".decision b")
+
+
+def test_adding_changed_rows_is_folded_until_it_is_chosen(preview):
+    preview(LAW).submit()
+    page = preview(LAW.replace("Mo", "Fr"))
+    assert page.count("details:not([open]) [name=agregar]") == 1
+    page.check("[name=agregar]")
+    page.click("Update the preview")
+    assert page.count("details[open] [name=agregar]") == 1

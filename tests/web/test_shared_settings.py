@@ -15,6 +15,7 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site, browse, 
     page.click("Vista previa")
     assert page.texts("#new-faculties li") == ["Derecho", "Enfermería"]
     assert "Ciencia parece un error al escribir Ciencias" in page.text("#new-faculties")
+    assert page.count("#values [name=significado]") == 0
     check_look(page, "new-faculties")
 
     faculty_page = browse(page.url, "faculty:1")

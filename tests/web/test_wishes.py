@@ -328,7 +328,8 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     rows = "Asignatura;Cupo;Horario;Requiere\nHistoria;20;Lu 8-10;\nRedes;20;Lu 8-10;pc\n{}\nLatín;20;Ma 8-10;"
     page = browse("/pedir/lista")
     preview(page, rows.format("Datos;20;Lu 8-10;pc"), term="plan")
-    assert "3 de 4 grupos reciben aula. Ningún plan puede asignar más." in page.text("#progress")
+    assert "3 de 4 grupos reciben aula. Todavía no se ha reservado" in page.text("#progress")
+    assert page.count(".remedy") == 0
     assert "2 grupos compiten por un aula" in page.text("#slots")
     assert re.search("Datos.*Hay un aula libre en", page.text("#unplaced"))
     send(page, "Reservar aula para 3 grupos")
@@ -362,6 +363,7 @@ def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(site, 
     preview(page, file.read_text(), term="orden")
     assert "3 de 5 grupos reciben aula" in page.text("#progress")
     assert "Un grupo más recibiría aula" in page.text("#order-hint")
+    assert "Ignorar el orden de las filas" in page.text(".remedy")
     page.check("Ignorar el orden de las filas")
     page.click("Actualizar la vista previa")
     assert "4 de 5 grupos reciben aula" in page.text("#progress")
@@ -405,7 +407,8 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
         site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 62)
 
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
-    assert page.texts("#changes .kind") == ["conflicto", "conflicto", "ausente"]
+    assert page.texts("#changes .kind") == ["conflicto", "conflicto"]
+    assert page.count("#missing tbody tr") == 1
     assert "No hay nada que reservar" in page.text("#progress")
     check_look(page, "conflicts")
     page.check("Usar los valores de la lista (Coro A)")

@@ -20,7 +20,7 @@ from ops.text.import_plans import (
     first_day_in_words,
     full_slots_in_words,
     outcome_in_words,
-    plan_quality_in_words,
+    plan_obstacles_in_words,
     section_name,
     sections_gained_by_ignoring_order,
     unrelated_list_warning,
@@ -36,8 +36,9 @@ from ops.web.actions.imports import ImportJob, actor_of
 from ops.web.authentication import SignedInUser
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES
-from ops.web.rooms.pages.uploads.import_values import build_column_form
-from projections.rooms.commands import DetailedReason
+from ops.web.rooms.pages.uploads.import_values import build_column_form, without_faculty_choices
+from ops.web.rooms.pages.uploads.missing_sections import split_by_listed_course
+from projections.rooms.commands import CANCELED, DetailedReason
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
@@ -80,8 +81,12 @@ class RowGroup(NamedTuple):
     omitted_count: int
 
     @property
+    def folded_count(self) -> int:
+        return len(self.collapsed_rows) + self.omitted_count
+
+    @property
     def total(self) -> int:
-        return len(self.visible_rows) + len(self.collapsed_rows) + self.omitted_count
+        return len(self.visible_rows) + self.folded_count
 
 
 class ImportView:
@@ -122,6 +127,7 @@ class ImportView:
             *(note for note in parsed_file.answer_notes if note.code == "unused_column"),
         ]
         describe = partial(diagnostic_in_words, translate=translate)
+        column_form = build_column_form(parsed_file.column_table.by_priority, REQUEST_FILES, translate)
         reason = refusal.reason if (refusal := job.term_refusal) else None
         return {
             "counts": report.counts_by_kind,
@@ -148,7 +154,7 @@ class ImportView:
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
             "unclear_causes": list(grouped_diagnostics_in_words(parsed_file.row_errors, describe, translate)),
-            "column_form": build_column_form(parsed_file.column_table.by_priority, REQUEST_FILES, translate),
+            "column_form": without_faculty_choices(column_form) if job.unknown_faculties else column_form,
             "unusable_answers": diagnostics_in_words(unusable, translate),
             "answer_notes": [describe(note) for note in parsed_file.answer_notes if note not in unusable],
             "has_kept_answers": bool(unusable)
@@ -185,7 +191,10 @@ class ImportView:
     def _row_groups(self) -> dict[str, RowGroup]:
         rows = self._report.results_by_kind
         refused = [row for row in rows[RowKind.UNPLACED] if row.former_rooms]
-        changes = [*rows[RowKind.CONFLICTING], *refused, *rows[RowKind.CHANGED], *rows[RowKind.MISSING]]
+        changed = sorted(rows[RowKind.CHANGED], key=self._lacks_seats, reverse=True)
+        changes = [*rows[RowKind.CONFLICTING], *refused, *changed]
+        released = [row for row in rows[RowKind.MISSING] if row.status == CANCELED]
+        kept = [row for row in rows[RowKind.MISSING] if row.status != CANCELED]
         unplaced = [row for row in rows[RowKind.UNPLACED] if not row.former_rooms]
         unplaced.sort(key=attrgetter("is_repeated"))
         displaced = [row for row in self._report.rows_losing_named_rooms if row.kind != RowKind.UNPLACED]
@@ -195,11 +204,23 @@ class ImportView:
             "displaced": self._fold_if_long(displaced, _DISPLACED_SHOWN_MAX),
             "over_capacity": self._build_row_group(over_capacity, SHOWN_MAX),
             "changes": self._build_row_group(changes, SHOWN_MAX),
+            "released": self._build_missing_group(released),
+            "missing": self._build_missing_group(kept),
             "unclear": self._fold_if_long(rows[RowKind.UNCLEAR]),
             "unplaced": self._build_row_group(unplaced, SHOWN_MAX),
             "new": self._fold_if_long(rows[RowKind.NEW]),
             "unchanged": self._build_row_group(rows[RowKind.UNCHANGED], 0),
         }
+
+    def _lacks_seats(self, result: RowResult) -> bool:
+        preview = self._import_job.preview
+        return preview is not None and bool(preview.rows[self._row_indexes[id(result)]].too_small)
+
+    def _build_missing_group(self, results: Sequence[RowResult]) -> RowGroup:
+        related_rows, other_rows = split_by_listed_course(results, self._import_job.parsed_file)
+        # Nobody should confirm a release without having seen every section that it concerns.
+        shown_count = len(results) if self._import_job.options.releases_missing else len(related_rows)
+        return self._build_row_group([*related_rows, *other_rows], shown_count)
 
     def _fold_if_long(self, results: Sequence[RowResult], limit: int = SHOWN_MAX) -> RowGroup:
         return self._build_row_group(results, 0 if len(results) > limit else limit)
@@ -283,7 +304,7 @@ class ImportView:
         return {
             "warning": unrelated_list_warning(preview, self._import_job.term, translate),
             "outcome": outcome_in_words(preview, translate),
-            "quality": " ".join(plan_quality_in_words(preview, translate)),
+            "obstacles": " ".join(plan_obstacles_in_words(preview, translate)),
             "first_day": first_day_in_words(preview, translate) if self._import_job.parsed_file.has_hours else "",
             "gain": sections_gained_by_ignoring_order(preview),
             "could_move": could_moves_help(preview),
@@ -320,15 +341,11 @@ class ImportView:
             yield self._describe_refused_moves(self._import_job.refusal)
             yield from (translate("imports.lost_room", name=name) for name in self._import_job.lost_names)
         for (request, previewed, actual, _), cause in self._import_job.mismatches:
-            got, shown = (
-                abbreviate_room_ids(current_rooms(result)) or translate("wishes.nothing")
-                for result in (actual, previewed)
-            )
             yield translate(
                 "wishes.other",
                 line=request.line,
                 program=section_name(request.program, request.fit),
-                got=got,
-                shown=shown,
+                got=abbreviate_room_ids(current_rooms(actual)) or translate("wishes.nothing"),
+                shown=abbreviate_room_ids(current_rooms(previewed)) or translate("wishes.nothing"),
                 why=cause.in_words(translate),
             )

@@ -9,8 +9,8 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 
 from ops.lists.request_rows import WEEKDAYS
-from ops.lists.tables.columns import IGNORED
-from ops.lists.values.meanings import TEXT, WEEKS, Answers, ValueMeaning, parse_meaning
+from ops.lists.tables.columns import FACULTY, IGNORED
+from ops.lists.values.meanings import NOTHING, TEXT, WEEKS, Answers, ValueMeaning, parse_meaning
 from ops.lists.values.summary import UNUSED, ColumnSummary, CountedValue
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.import_values import samples_in_words, values_in_words
@@ -74,6 +74,16 @@ def build_column_form(columns: Sequence[ColumnSummary], kind: FileKind, translat
             row = row._replace(values=values_in_words(values, values.shown_values, translate), choices=choices)
         rows.append(row)
     return ColumnForm(rows, kind.role_names(translate), kind.meanings)
+
+
+def without_faculty_choices(form: ColumnForm) -> ColumnForm:
+    """Drop the choices for unknown faculties, because the page offers to add those faculties instead."""
+    rows = []
+    for row in form.rows:
+        # Meanings from an earlier import must remain editable.
+        is_unanswered = all(value.meaning == NOTHING for value in row.choices)
+        rows.append(row._replace(choices=()) if row.column.role == FACULTY and is_unanswered else row)
+    return form._replace(rows=rows)
 
 
 def read_answers(form: FormData, earlier: Answers, kind: FileKind) -> Answers:

@@ -371,7 +371,8 @@ def _apply_preview_form_choices(job: ImportJob, fields: FormData, person: Signed
     """Apply the choices of the preview's form, and return whether the user must see a new preview before sending."""
     old_options = job.options
     old_choices = FileChoices() if is_unseen else job.file_choices
-    job.options, choices = _read_options(old_options, fields, person), _read_file_choices(old_choices, fields)
+    job.options = _read_options(old_options, fields, person)
+    choices = _read_file_choices(old_choices, fields)
     if choices != job.file_choices:
         job.file_choices = choices
         job.apply_file_choices()
@@ -426,7 +427,8 @@ def _send_import_job(job: ImportJob, submission: BulkSubmission, store: FileStor
     try:
         job.send(submission, is_unattended=False)
     except ImportRefused as error:
-        job.error, job.error_code = str(error), error.code
+        job.error = str(error)
+        job.error_code = error.code
     except (EsError, OSError, OperationError) as error:
         job.error = str(error)
     finally:
