@@ -294,9 +294,15 @@ class BookingEditor:
 
     def with_destination_room(self, command: CorrectPlacements, *destinations: str) -> CorrectPlacements:
         """Return the same change, with the new meetings in exactly these rooms."""
-        old = self.booking.requirements
         new = self.requirements_after(command)
-        added = Times.of(new.times) - unchanged_meetings(old.times, new.times)
+        added = Times.of(new.times) - unchanged_meetings(self.booking.requirements.times, new.times)
+        return self.build_exact_amend_command(new)._replace(changes=self.changes_to_rooms(new, added, destinations))
+
+    def changes_to_rooms(
+        self, new: Requirements, added: Times, destinations: Sequence[str]
+    ) -> tuple[PlacementChange, ...]:
+        """Return the changes that put some of the meetings that `new` adds in exactly these rooms."""
+        old = self.booking.requirements
         # A room that served all old meetings follows the booking to its new times, so the change must start from it.
         placements = reschedule_placements(self.booking.placements, old.times, new.times)
         rooms = [self.booking.catalog.ids[room] for room, times, _ in placements if times.overlaps(added)]
@@ -305,8 +311,7 @@ class BookingEditor:
         if pairs and len(rooms) == len(destinations) == 1:
             pairs = [(rooms[0], destinations[0])]
         periods = meeting_periods(new.times, added)
-        changes = tuple(PlacementChange(*self.key, *pair, *period) for pair in pairs for period in periods)
-        return self.build_exact_amend_command(new)._replace(changes=changes)
+        return tuple(PlacementChange(*self.key, *pair, *period) for pair in pairs for period in periods)
 
     def build_exact_amend_command(self, new: Requirements) -> CorrectPlacements:
         return self.base_command._replace(

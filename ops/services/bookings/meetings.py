@@ -9,7 +9,7 @@ from typing import NamedTuple
 from nodes.rooms.principals import Principal
 from ops.services.bookings.attempts import Attempt
 from ops.services.bookings.booking_editor import BookingEditor, SelectedMeetings
-from ops.services.bookings.restoration import restore_in_former_room
+from ops.services.bookings.restoration import Restoration, restore_meetings
 from ops.services.bookings.swaps import find_swaps, require_swap
 from ops.services.plans import Actor, CommandPlan
 from projections.rooms.commands import CorrectPlacements
@@ -29,6 +29,10 @@ class MeetingChoice(NamedTuple):
 
     def select_in(self, editor: BookingEditor) -> SelectedMeetings:
         return editor.select_meeting(self.day, self.start, (), self.room, includes_later=self.includes_later)
+
+    def restore_in(self, history: RequestHistory, editor: BookingEditor) -> Restoration:
+        booking = history.booking_by_number(self.number)
+        return restore_meetings(history, booking, editor, self.day, self.start, includes_later=self.includes_later)
 
 
 def plan_cancellation(
@@ -73,9 +77,9 @@ def plan_rescheduling(
 def plan_restoration(
     history: RequestHistory, actor: Actor, meeting: MeetingChoice, attempt: Attempt
 ) -> CommandPlan[CorrectPlacements]:
-    """Plan that a cancelled or moved meeting takes place at its original time, which `meeting` names."""
+    """Plan that cancelled meetings take place, or a moved meeting at the original time that `meeting` names."""
     editor, role = _editor_and_role(history, actor, meeting, attempt)
-    return CommandPlan(restore_in_former_room(history, editor, meeting.day, meeting.start), role)
+    return CommandPlan(meeting.restore_in(history, editor).command, role)
 
 
 def _editor_and_role(

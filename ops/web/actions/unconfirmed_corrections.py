@@ -50,6 +50,7 @@ AMEND, FIND_ROOM, UNDO = "modificar", "buscar", "deshacer"
 
 CANCEL_MEETING, MOVE_MEETING, RESCHEDULE_MEETING, UNDO_MEETING = "cancelar", "trasladar", "reprogramar", "revertir"
 RESTORE_MEETING: Final = "restaurar"
+RESTORE_MEETINGS: Final = "reanudar"
 """The kinds of correction that start from a meeting on a booking's page."""
 
 NO_PREVIEW: Final = "NO_PREVIEW"
@@ -64,7 +65,8 @@ class CorrectionOrigin(NamedTuple):
 
     `panel_url` is set if it started from a booking's page, and leads to that page after the change.
     `previous_panel_url` leads to it before the change, and so after an undo. The preview of an undo shows `notes`,
-    and links to `whole_term_url` if it leaves ended meetings alone.
+    and links to `whole_term_url` if it leaves ended meetings alone. `read_notes` supplies notes that depend on other
+    bookings, and so must be read again for each preview.
     """
 
     kind: str
@@ -74,6 +76,7 @@ class CorrectionOrigin(NamedTuple):
     previous_panel_url: str = ""
     notes: tuple[str, ...] = ()
     whole_term_url: str = ""
+    read_notes: Callable[[], tuple[str, ...]] | None = None
 
 
 @dataclass(slots=True)
@@ -145,6 +148,8 @@ class CorrectionPreviews:
             return refusal
         history = self._history
         assert command.read_seq, "a previewed correction names the position at which it was planned"
+        if origin.read_notes is not None:
+            origin = origin._replace(notes=origin.read_notes())
         calendar = find_term_calendar(history, command.term, {})
         old_sections = sections_in_correction(history, command)
         result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head)

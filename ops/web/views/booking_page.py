@@ -22,6 +22,7 @@ from ops.web.views.request_meetings import meeting_rows
 from ops.web.views.selected_meeting import SelectedMeeting, has_ended, selected_meeting
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED
+from projections.rooms.queries.cancellations import CancelledMeetings
 from projections.rooms.queries.request_schedules import Schedule, room_ids_of, schedule_of
 
 
@@ -52,9 +53,17 @@ def booking_page_context(request: Request, follower: LogFollower, booking: Booki
 def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
     """Return the template values for the selected meeting and the list of meetings."""
     booking, editor, day = selected.booking, selected.editor, selected.day
-    moved, cancelled = editor.moved_meetings, editor.cancelled_meetings
+    moved = editor.moved_meetings
+    cancelled = editor.cancelled_meetings
+    has_later = selected.meeting is not None and editor.meetings[-1] != selected.meeting
+    if editor.series is not None and booking.state == CONFIRMED:
+        cancellations = CancelledMeetings(booking)
+        cancelled = cancellations.meetings
+        if cancelled_meeting := next(filter(selected.matches, cancelled), None):
+            has_later |= len(cancellations.cancelled_with(cancelled_meeting)) > 1
     moved_to = next((actual for actual, original in moved.items() if selected.matches(original)), None)
-    former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, cancelled), None)
+    restorable = *cancelled, *editor.cancelled_meetings  # the latter have the original times of moved meetings
+    former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, restorable), None)
     shown_meeting, is_open = (
         selected.meeting or former_meeting,
         booking.reported_state == CONFIRMED or booking.is_restorable,
@@ -69,8 +78,8 @@ def _meeting_context(selected: SelectedMeeting, shows_all: bool, translate: Tran
         "may_restore": is_open and bool(editor.base_command.actor),
         "people": editor.booking.requirements.seats_on(day),
         "is_past": shown_meeting is not None and has_ended(shown_meeting),
-        "has_later": bool(editor.meetings) and editor.meetings[-1] != selected.meeting,
-        "meetings": meeting_rows(selected, translate, shows_all=shows_all) if booking.hours else [],
+        "has_later": has_later,
+        "meetings": meeting_rows(selected, set(cancelled), translate, shows_all=shows_all) if booking.hours else [],
         "meeting_count": len(editor.meetings),
         "listed_count": len(editor.meetings) + len(cancelled),
         "day_url": day_url(booking.term.name, day),

@@ -15,6 +15,7 @@ from ops.text.translations import Translations
 from ops.web.views.links import meeting_url, url_with_query
 from ops.web.views.selected_meeting import SelectedMeeting, rooms_of_meeting
 from projections.rooms.domain.dated_times import RoomPlacement
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.booking import Booking
 
 MEETINGS_SHOWN: Final = 6
@@ -48,10 +49,11 @@ class RequestRoomRow(NamedTuple):
     url: str
 
 
-def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_all: bool) -> list[RequestMeetingRow]:
+def meeting_rows(
+    selected: SelectedMeeting, cancelled: Collection[Occurrence], translate: Translations, *, shows_all: bool
+) -> list[RequestMeetingRow]:
     """Return a booking's meetings in order, with the cancelled ones: all, or a few around the selected one."""
     editor = selected.editor
-    cancelled = set(selected.editor.cancelled_meetings)
     meetings = sorted((*editor.meetings, *cancelled))
     if not shows_all:
         position = bisect_left(meetings, (selected.day, selected.start))

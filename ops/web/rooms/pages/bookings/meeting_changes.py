@@ -24,10 +24,11 @@ from ops.services.bookings.meetings import (
     plan_restoration,
     plan_swap,
 )
+from ops.services.bookings.restoration import Restoration
 from ops.services.bookings.swaps import find_swaps, require_swap, requirements_for_move
 from ops.services.plans import Actor, CommandPlan
-from ops.text.dates import meeting_in_words
-from ops.text.meeting_times import prevent_line_breaks
+from ops.text.dates import date_in_words, meeting_in_words
+from ops.text.meeting_times import join_with_and, prevent_line_breaks
 from ops.text.translations import Translations
 from ops.web.actions.commands import SWAP
 from ops.web.actions.unconfirmed_corrections import (
@@ -35,6 +36,7 @@ from ops.web.actions.unconfirmed_corrections import (
     MOVE_MEETING,
     RESCHEDULE_MEETING,
     RESTORE_MEETING,
+    RESTORE_MEETINGS,
     CorrectionOrigin,
     CorrectionPreviews,
 )
@@ -51,6 +53,7 @@ from ops.web.views.selected_meeting import (
     LATER,
     SCOPE_FIELD,
     SelectedMeeting,
+    booking_editor_for,
     require_booking_from_url,
     selected_meeting,
 )
@@ -71,6 +74,11 @@ class FreeRoomChoices(NamedTuple):
 
     suitable: Sequence[Room]
     unsuitable: Sequence[Room]
+
+    def without_room(self, room_id: str) -> FreeRoomChoices:
+        suitable = [room for room in self.suitable if room.id != room_id]
+        unsuitable = [room for room in self.unsuitable if room.id != room_id]
+        return FreeRoomChoices(suitable, unsuitable)
 
 
 Step = Callable[[Request, SelectedMeeting, SelectedMeetings], Awaitable[Response]]
@@ -118,6 +126,7 @@ def build_routes(
         use_case: Callable[[RequestHistory, Actor, MeetingChoice, Attempt], CommandPlan[CorrectPlacements]],
         result_url: str = "",
         subject: str = "",
+        read_notes: Callable[[], tuple[str, ...]] | None = None,
     ) -> Response:
         """Redirect to the preview of an edit. Raises InvalidCorrection.
 
@@ -129,7 +138,9 @@ def build_routes(
             typed = [item for item in request.query_params.multi_items() if item[0] not in _TRANSIENT_FIELDS]
             back_url = f"{request.url.path}?{QueryParams(typed)}"
         subject = subject or " / ".join(selected.editor.section_names)
-        origin = CorrectionOrigin(kind, subject, back_url, result_url or selected.url, selected.url)
+        origin = CorrectionOrigin(
+            kind, subject, back_url, result_url or selected.url, selected.url, read_notes=read_notes
+        )
         actor = signed_in_user(request).actor
         meeting = _meeting_choice(request, selected)
 
@@ -149,8 +160,15 @@ def build_routes(
 
     async def preview_restoration(request: Request) -> Response:
         selected = require_changeable_meeting(request, restores=True)
+        meeting = _meeting_choice(request, selected)
+        kind = RESTORE_MEETINGS if meeting.includes_later else RESTORE_MEETING
+
+        def read_notes() -> tuple[str, ...]:
+            editor = booking_editor_for(request, follower, selected.booking)
+            return _restoration_notes(meeting.restore_in(follower.history, editor), translations_for(request))
+
         try:
-            return await redirect_to_preview(request, selected, RESTORE_MEETING, plan_restoration)
+            return await redirect_to_preview(request, selected, kind, plan_restoration, read_notes=read_notes)
         except InvalidCorrection as error:
             return _redirect_with_error(request, selected, error)
 
@@ -169,7 +187,7 @@ def build_routes(
             )
         times = meetings.times_in_same_room
         choices = _free_rooms(map_builder.availability(selected.booking.term.name), selected, meetings, times)
-        choices = FreeRoomChoices(*([room for room in rooms if room.id != selected.room_id] for rooms in choices))
+        choices = choices.without_room(selected.room_id)
         count = len(selected.editor.booking.dated_times(times).occurrences())
         context = _template_context(request, selected, meetings) | {"swaps": list(swaps)}
         return render_template(request, "rooms/move_meeting.html", choices=choices, count=count, **context)
@@ -236,6 +254,14 @@ def build_routes(
 def _meeting_choice(request: Request, selected: SelectedMeeting) -> MeetingChoice:
     includes_later = request.query_params.get(SCOPE_FIELD) == LATER
     return MeetingChoice(selected.booking.number, selected.day, selected.start, selected.room_id, includes_later)
+
+
+def _restoration_notes(restoration: Restoration, translate: Translations) -> tuple[str, ...]:
+    notes = [translate("meeting.restored_elsewhere")] if restoration.has_other_rooms else []
+    for key, meetings in (("meeting.blocked", restoration.blocked), ("meeting.separate", restoration.separate)):
+        if days := list(dict.fromkeys(date_in_words(meeting.day, translate) for meeting in meetings)):
+            notes.append(translate(key, count=len(meetings), days=join_with_and(days, translate)))
+    return tuple(notes)
 
 
 def _error_sentence(error: InvalidCorrection, translate: Translations) -> str:
