@@ -123,7 +123,12 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews) -> list[Pa
             return render_form({error.name: error.message})
         except InvalidInput as error:
             return render_form({}, input_error_in_words(error, translate))
-        reason = "times" if TIMES in edited else "enrollment" if ENROLLMENT in edited else "details"
+        if TIMES in edited:
+            reason = "times"
+        elif ENROLLMENT in edited:
+            reason = "enrollment"
+        else:
+            reason = "details"
         origin = CorrectionOrigin(AMEND, booking.full_name, f"{url}/cambiar", url, url)
         result = await previews.preview(origin, command._replace(reason=translate(f"preview.reasons.{reason}")), plan)
         if not isinstance(result, Res):

@@ -128,10 +128,8 @@ def _values_for_meeting(request: Request, follower: LogFollower, booking: Bookin
 def _parse_change(values: Mapping[str, str], calendar: TermCalendar | None, translate: Translations) -> BookingChange:
     """Raises InvalidField or InvalidInput."""
     fields = BookingFields(accounts=parse_accounts_field(values[ACCOUNTS], translate), assignments=())
-    first, last = (
-        parse_date_in_term(name, values[name], calendar, translate) if calendar and values[name] else None
-        for name in (FIRST, LAST)
-    )
+    first = parse_date_in_term(FIRST, values[FIRST], calendar, translate) if calendar and values[FIRST] else None
+    last = parse_date_in_term(LAST, values[LAST], calendar, translate) if calendar and values[LAST] else None
     times = parse_hours_input(values[HOURS], translate)
     if times.problem:
         raise InvalidField(HOURS, times.problem)

@@ -346,7 +346,8 @@ def _parse_times(values: Mapping[str, str], time_input: TimeInput) -> tuple[Book
     """Return the form's times and days. Raises InvalidDates."""
     if time_input.dates or not time_input.hours:
         return BookingFields(dates=time_input.dates), DayRange()
-    first, last = (parse_date(values[name]) if values[name] else None for name in ("desde", "hasta"))
+    first = parse_date(values["desde"]) if values["desde"] else None
+    last = parse_date(values["hasta"]) if values["hasta"] else None
     return BookingFields(hours=time_input.hours, weeks=_parse_weeks_field(values)), DayRange(first, last)
 
 
