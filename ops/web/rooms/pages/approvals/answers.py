@@ -13,7 +13,9 @@ from starlette.responses import RedirectResponse, Response
 from es.name_validation import clean_text
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
+from ops.config.time_zone import today
 from ops.services.bookings.room_requests import APPROVED_NOT_MOVED, REFUSED, AnswerResult, InvalidAnswer, plan_answer
+from ops.text.instructors import clashes_in_words
 from ops.text.refusals import translate_refusal
 from ops.text.translations import Translations
 from ops.web.actions.answers import ANSWERS_MAX, answer_requests
@@ -36,6 +38,7 @@ from projections.rooms.domain.term_rules import DECLINED
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.clashes import clashes_of_booking
 
 PATH: Final = "/solicitudes/respuestas"
 PAGE_ROWS: Final = 10
@@ -102,11 +105,16 @@ def pending_requests_context(request: Request, history: RequestHistory, results:
     """Return the start page's values for the pending requests of every term, and for the user's last answers."""
     person = signed_in_user(request)
     params = request.query_params
+    translate = translations_for(request)
     pending = history.pending_requests(faculty_ids=user_faculty_ids(person) or None)
     page = select_page(list(map(person.reader.view, pending)), params.get("pendientes", ""), PAGE_ROWS)
     return {
         "pending": page,
-        "summarize": partial(summarize_request, translate=translations_for(request)),
+        "summarize": partial(summarize_request, translate=translate),
+        "clashes": {
+            booking.number: clashes_in_words(clashes_of_booking(history, booking, today()), translate)
+            for booking in page.rows
+        },
         "answerable": [booking.number for booking in page.rows if principal_for_faculty(person, booking.faculty_id)],
         "answer_results": results.get(params.get("resultado", "")) or (),
     }
