@@ -53,7 +53,7 @@ def sign_in(api, page, name):
 
 
 def book(page, program):
-    page.goto("/pedir")
+    page.goto("/pedir?facultad=1")
     page.fill("#programa", program)
     page.fill("#salones", "1")
     page.submit()

@@ -104,7 +104,7 @@ class Campus:
 
     def open_form(self, page: Client) -> Client:
         page.cookies.update(self._cookies)
-        page.goto("/pedir")
+        page.goto("/pedir?facultad=1")
         assert page.texts(".who .name") == [COORDINATOR], page.text()
         return page
 

@@ -30,6 +30,7 @@ def test_request_can_be_made_with_the_keyboard_alone(visit: Visitor) -> None:
     page = visit("/pedir")
     expect(page.locator("#free")).to_contain_text(re.compile(r"Quedan libres \d+ aulas y \d+ laboratorios"))
     expect(page.locator("#facultad")).to_be_focused()  # autofocus may take effect after the load event
+    page.keyboard.press("ArrowDown")
     for typed in ("", "Teatro", "4", "1"):
         page.keyboard.type(typed)
         page.keyboard.press("Tab")
@@ -41,7 +42,7 @@ def test_request_can_be_made_with_the_keyboard_alone(visit: Visitor) -> None:
 
 
 def test_parsed_hours_are_shown_before_the_request_is_sent(site: Site, visit: Visitor) -> None:
-    page = visit("/pedir")
+    page = visit("/pedir?facultad=1")
     fill(page, "Coro", "1", "")
     page.get_by_label("Grupo").fill("02")
     when = page.get_by_label("Horario")
@@ -64,7 +65,7 @@ def test_parsed_hours_are_shown_before_the_request_is_sent(site: Site, visit: Vi
 
 
 def test_request_can_be_limited_to_some_weeks(visit: Visitor) -> None:
-    page = visit("/pedir")
+    page = visit("/pedir?facultad=1")
     fill(page, "Taller de semanas", "1", "")
     page.get_by_label("Horario").fill("Vi 14-18")
     page.get_by_label("Horario").press("Tab")
@@ -95,7 +96,7 @@ def test_free_hour_links_to_a_prefilled_request_form(browse):
 
 
 def test_double_click_and_resubmission_create_one_request(site: Site, visit: Visitor) -> None:
-    page = visit("/pedir")
+    page = visit("/pedir?facultad=1")
     fill(page, "Geología")
     page.get_by_role("button", name="Solicitar").dblclick()
     page.wait_for_url(RESULT)
@@ -121,7 +122,7 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
     ],
 )
 def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(browse, label, typed, error):
-    page = browse("/pedir")
+    page = browse("/pedir?facultad=1")
     values = {"Curso o evento": "Química", "Aulas": "3", "Laboratorios": "1", label: typed}
     for field_label, value in values.items():
         page.fill(field_label, value)
@@ -134,7 +135,7 @@ def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(browse, 
 
 
 def test_request_can_specify_seats_and_preferences(browse):
-    page = browse("/pedir")
+    page = browse("/pedir?facultad=1")
     page.fill("#programa", "Geografía")
     page.fill("#salones", "1")
     page.fill("#puestos", "300")
@@ -152,7 +153,7 @@ def test_held_rooms_can_be_accepted_or_rejected(site, browse, visit, summer_term
     site.run("request", "Danza", 1, 0, "--faculty", 1, "--term", summer_term)
     results = {"Aceptar": "Danza recibió 4 aulas", "Rechazar": "La facultad rechazó 4 aulas para Danza"}
     for answer, result in results.items():
-        page = browse(f"/pedir?periodo={summer_term}&programa=Danza&salones=3&laboratorios=1")
+        page = browse(f"/pedir?facultad=1&periodo={summer_term}&programa=Danza&salones=3&laboratorios=1")
         page.click("Apartar y revisar")
         assert page.text("h1") == "Hay 4 aulas apartadas para Danza"
         other = visit.show(page)
@@ -172,7 +173,7 @@ def summer_term(site):
 
 
 def test_form_books_several_dates(site, browse, summer_term):
-    page = browse(f"/pedir?periodo={summer_term}")
+    page = browse(f"/pedir?facultad=1&periodo={summer_term}")
     page.fill("Curso o evento", "Soldadura")
     page.fill("Aulas", "1")
     page.fill("Horario", "12 ene 10-12, 20 ene 14-16")

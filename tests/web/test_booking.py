@@ -35,6 +35,7 @@ def rooms_of(site: Site, program: str) -> list[list[str]]:
 
 def test_event_is_booked_cancelled_and_restored(site, browse, visit):
     form = visit(browse("/hoy").find("nav a[href='/pedir/aula']")["href"])
+    form.locator("#facultad").select_option("1")
     for name, value in {"titulo": "Defensa <b>", "fecha": "2026-11-03", "desde": "11:00", "personas": "30"}.items():
         form.locator(f"#{name}").fill(value)
     expect(form.locator("#hasta")).to_have_value("12:00")
@@ -58,7 +59,7 @@ def test_event_is_booked_cancelled_and_restored(site, browse, visit):
 
 
 def test_title_is_shown_but_not_stored_as_a_program(site, browse):
-    page = browse("/pedir/aula?aula=B04-C01&fecha=2026-10-23&desde=14:00&titulo=Homenaje a Ana")
+    page = browse("/pedir/aula?facultad=1&aula=B04-C01&fecha=2026-10-23&desde=14:00&titulo=Homenaje a Ana")
     page.submit()
     paths = (
         "/solicitudes",
@@ -73,14 +74,14 @@ def test_title_is_shown_but_not_stored_as_a_program(site, browse):
 
 
 def test_list_recognizes_a_class_that_was_booked_on_the_form(site, browse, tmp_path):
-    browse("/pedir/aula?aula=B04-C02&fecha=2026-10-19&desde=14:00&titulo=Cerámica&repetir=semanal").submit()
+    browse("/pedir/aula?facultad=1&aula=B04-C02&fecha=2026-10-19&desde=14:00&titulo=Cerámica&repetir=semanal").submit()
     (courses := tmp_path / "courses.csv").write_text("Course,Hours\nCerámica,Mo 14-15\n")
     site.run("import", courses, "--faculty", 1, "--yes")
     assert rooms_of(site, "Cerámica") == [["B04-C02"]]
 
 
 def test_room_that_was_taken_meanwhile_is_not_replaced_by_another(site, browse):
-    page = browse("/pedir/aula?aula=B02-C01&fecha=2026-10-21&desde=14:00&titulo=Coro")
+    page = browse("/pedir/aula?facultad=1&aula=B02-C01&fecha=2026-10-21&desde=14:00&titulo=Coro")
     site.run("request", "--faculty", 2, "Rival", 1, 0, "--when", "Oct 21 14-15", "--need", "B02-C01")
     page.submit()
     assert "B02-C01 no está libre a esta hora el 21 de octubre." in page.text("[role=alert]")
@@ -95,7 +96,7 @@ def test_room_that_was_taken_meanwhile_is_not_replaced_by_another(site, browse):
 
 
 def test_series_is_moved_and_rescheduled_without_javascript(browse):
-    page = browse("/pedir/aula?aula=B01-C01&fecha=2026-10-20&desde=14:00&titulo=Taller&repetir=semanal")
+    page = browse("/pedir/aula?facultad=1&aula=B01-C01&fecha=2026-10-20&desde=14:00&titulo=Taller&repetir=semanal")
     page.submit()
     page.click("Cambiar la hora")
     page.fill("#desde", "11:00")
@@ -122,7 +123,7 @@ def test_series_is_moved_and_rescheduled_without_javascript(browse):
 
 
 def test_event_keeps_its_room_against_a_rival_and_is_moved_by_a_closure(site, browse):
-    page = browse("/pedir/aula?aula=B03-C01&fecha=2026-10-22&desde=14:00&titulo=Charla")
+    page = browse("/pedir/aula?facultad=1&aula=B03-C01&fecha=2026-10-22&desde=14:00&titulo=Charla")
     page.submit()
     assert page.text("h1") == "Charla en B03-C01"
 

@@ -61,7 +61,7 @@ def meetings(page):
 
 
 def test_pasted_title_and_contact_are_booked_and_corrected(browse, term):
-    page = browse(f"/pedir/aula?periodo={term}&aula={term}-1&fecha=2026-10-20&desde=14:00", language="en")
+    page = browse(f"/pedir/aula?facultad=1&periodo={term}&aula={term}-1&fecha=2026-10-20&desde=14:00", language="en")
     page.fill("#titulo", "Thesis\N{NO-BREAK SPACE}def\N{SOFT HYPHEN}nse \N{HEAVY BLACK HEART}\ufe0f")
     page.fill("#contacto", "\u202a+57 1 320\u202c")
     page.submit()
@@ -144,6 +144,102 @@ def test_cancelled_and_moved_meetings_are_restored_one_by_one(book, term):
     apply(page)
     assert meetings(page) == first_meetings
     assert page.count(".story .button") == 1
+
+
+LISTED_CLASS = (
+    "Faculty,Course,Section,Students,Hours,Start date,End date\n1,Algebra,A,20,Tu Th 10-12,2026-09-01,2026-11-05\n"
+)
+
+
+def open_listed_class(browse, term):
+    page = browse(f"/solicitudes?periodo={term}", "faculty:1", "program:1/*", language="en")
+    page.click("Algebra")
+    return page
+
+
+def release(page):
+    page.click("Cancel…")
+    page.click("Cancel the booking")
+    page.fill("#motivo", "a mistake")
+    page.submit()
+
+
+def test_later_meetings_are_restored_together_and_outlast_a_resent_list(
+    site, book, browse, term, import_list, check_look
+):
+    import_list(LISTED_CLASS, "--whole-term")
+    page = open_listed_class(browse, term)
+    page.check("This and all later meetings")
+    page.click("Cancel…")
+    apply(page)
+    assert "1 unchanged" in import_list(LISTED_CLASS)
+    book("Talk", "Oct 22 10-11")
+    check_look(browse(page.url), "restore-later")
+    page.check("This and all later meetings")
+    page.click("Restore the meeting")
+    assert "October 22 stays cancelled, because its room is taken" in page.text("#undo-notes")
+    check_look(page, "restore-later-preview")
+    apply(page)
+    assert "1 unchanged" in import_list(LISTED_CLASS)
+    import_list(LISTED_CLASS.replace("11-05", "11-12"))
+    page.goto(f"{page.url}&sesiones=todas")
+    assert [row for row in meetings(page) if not row.endswith(f"{term}-1")] == ["October 22 10:00–12:00 cancelled"]
+    assert meetings(page)[-1].startswith("November 12")
+    site.run("audit", "check")
+
+
+def test_released_class_is_booked_again_and_stays_in_its_list(site, browse, term, import_list, check_look):
+    import_list(LISTED_CLASS, "--whole-term")
+    page = open_listed_class(browse, term)
+    release(page)
+    released_url = page.url
+    check_look(browse(released_url), "book-again")
+    page.click("Book again")
+    page.submit()
+    assert meetings(page)[0] == f"October 15 10:00–12:00 {term}-1"
+    assert not browse(released_url, language="en").links("Book again")
+    assert "1 unchanged" in import_list(LISTED_CLASS)
+    import_list(LISTED_CLASS.replace(",20,", ",25,"))
+    page.reload()
+    assert "25 people" in page.text("#meeting")
+
+    import_list(LISTED_CLASS.replace("Algebra", "Law").replace("Tu Th", "Mo"), "--release-missing")
+    page.reload()
+    assert "import a list that has its row" in page.text("#rebooking")
+
+
+@pytest.mark.parametrize("is_final", [False, True])
+def test_cancelled_event_is_booked_again_with_its_rooms_and_contact(browse, term, is_final):
+    query = f"periodo={term}&facultad=2&titulo=Exam&fecha=2026-10-20&desde=14:00&personas=120&repetir=semanal"
+    page = browse(f"/pedir/aula?{query}", language="en")
+    page.fill("#contacto", "Noether")
+    page.submit()
+    before = page.text("h1"), page.text("#details"), page.texts(".lead"), meetings(page)
+    if is_final:
+        release(page)
+    else:
+        page.check("This and all later meetings")
+        page.click("Cancel…")
+        apply(page)
+    link = page.link("Book again")["href"]
+    page.goto(link)
+    assert "Noether" not in link + page.url
+    page.submit()
+    assert (page.text("h1"), page.text("#details"), page.texts(".lead"), meetings(page)) == before
+
+
+@pytest.mark.parametrize("path", ["/pedir/aula", "/pedir"])
+def test_form_preselects_a_faculty_only_if_the_user_has_no_other(browse, term, path):
+    assert browse(f"{path}?periodo={term}").value("#facultad") == ""
+    assert browse(f"{path}?periodo={term}", "faculty:2", "program:2/*").value("#facultad") == "2"
+
+
+def test_explanations_of_a_booked_class_are_folded_until_asked_for(book, term):
+    page = book("Algebra")
+    assert page.count("details:not([open])", "describes the day of the decision") == 2
+    page.fill("#otra", f"{term}-2")
+    page.click("Explain")
+    assert f"{term}-2 was free" in page.text("#why-not[open]")
 
 
 def test_only_meeting_of_an_event_is_restored_in_another_room_if_its_own_is_taken(book, term):

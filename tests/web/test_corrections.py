@@ -77,11 +77,11 @@ def test_rooms_are_moved_swapped_closed_and_reopened(site, browse, visit):
     page.click("Física")
     assert re.search(r"en lugar de B02-C05\. .* · obras", page.texts(".story li")[0])
     assert "B02" not in page.text(".given")
-    assert page.text(".why h2") == "Por qué recibió B01-C03 B01-L01"
+    assert page.text("#why summary") == "Por qué recibió B01-C03 B01-L01"
     page.click("Cancelar…")
     page.fill("#motivo", "se canceló")
     page.submit()
-    cancellation, allocation = page.texts(".why")
+    cancellation, allocation = page.text(".why:has(h2)"), page.text("#why")
     assert re.search(r"Por qué\s*se canceló", cancellation) and "Por qué recibió B01-C03 B01-L01" in allocation
     assert "Operación (local) canceló la reserva: se canceló" in page.text(".story")
     assert page.count(".given") == 0

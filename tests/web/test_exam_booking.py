@@ -28,7 +28,7 @@ def running_term(site, tmp_path_factory):
 
 
 def form_url(title, day):
-    return f"/pedir/aula?titulo={title}&fecha=2026-10-{day}&desde=14:00&personas=450"
+    return f"/pedir/aula?facultad=1&titulo={title}&fecha=2026-10-{day}&desde=14:00&personas=450"
 
 
 def rooms_of(site, title):
@@ -42,7 +42,7 @@ def problems_on_today(page, kind, title):
 
 
 def test_proposal_is_changed_and_booked_by_keyboard(site, visit):
-    form = visit("/pedir/aula?titulo=Final&fecha=2026-10-19&desde=14:00")
+    form = visit("/pedir/aula?facultad=1&titulo=Final&fecha=2026-10-19&desde=14:00")
     form.locator("#personas").press_sequentially("450")
     expect(form.locator("#total")).to_have_text("Total de puestos: 500 · 450 personas")
     visit.check_look(form, "book-exam")

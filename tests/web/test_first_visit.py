@@ -29,6 +29,7 @@ def test_first_steps_lead_from_a_trial_booking_to_a_full_calendar(tmp_path):
         page.submit()
         assert (page.text("h1"), page.value("#fecha")) == ("Book A-101", SUNDAY)
         page.fill("#titulo", "Trial")
+        page.select("#facultad", "1")
         page.submit()
 
         page.goto("/hoy")

@@ -139,6 +139,13 @@ def test_no_offer_drops_seats_or_features(term, import_list, open_denial):
     assert f"{term}-1" not in " ".join(page.texts("#remedies button"))
 
 
+def accepted_crowding(browse, term):
+    page = browse(f"/hoy?periodo={term}", language="en")
+    assert not page.count("#over_capacity")
+    page.click(page.find("#accepted_over_capacity-action"))
+    return page.text("#decided")
+
+
 @pytest.mark.parametrize("students", [101, 500])
 def test_operator_books_a_room_that_is_too_small(site, browse, term, import_list, open_denial, students):
     courses = COURSES.replace("101", str(students))
@@ -151,9 +158,32 @@ def test_operator_books_a_room_that_is_too_small(site, browse, term, import_list
     page.submit()
     assert f"{term}-1 has 48 seats for {students} students." in page.text("main")
     assert page.text(".why p").endswith("November 10. An operator chose the room although it has too few seats.")
-    assert f"{students} students, 48 seats" in browse(f"/hoy?periodo={term}", language="en").text("#over_capacity")
+    assert f"{students} students, 48 seats" in accepted_crowding(browse, term)
     assert "2 unchanged" in import_list(courses, code=0)
     site.run("audit", "check")
+
+
+@pytest.mark.parametrize("change", ["grows", "moves"])
+def test_closure_and_accepted_crowding_need_no_decision_until_the_class_changes(site, browse, term, check_look, change):
+    page = browse(f"/pedir/lista?periodo={term}", language="en")
+    rows = f"Faculty,Course,Students,Hours,Room\n1,Art,500,Tu 10-12,{term}-1\n"
+    page.upload("#archivo", Upload("list.csv", rows.encode()))
+    page.submit()
+    page.check("[name=conserva]")
+    page.submit()
+    page.submit()
+    options = "--term", term, "--reason", "painting"
+    site.run("room", "close", f"{term}-1", "--from", "2026-11-04", "--until", "2026-11-05", *options)
+    page.goto(f"/hoy?periodo={term}&ver=closed_room")
+    assert not page.count("#decide .decisions") and page.find("#decided").links("Reopen")
+    if change == "grows":
+        check_look(browse(page.url), "today-decided")
+        [art] = site.rows("allocations", "--term", term)
+        site.run("change", art["transaction_id"], "--seats", 501)
+    else:
+        site.run("room", "move", f"{term}-1", f"{term}-2", *options)
+    page.reload()
+    assert "Art" in page.text("#decide #over_capacity")
 
 
 def test_coordinator_may_not_book_a_room_that_is_too_small(term, import_list, open_denial):
@@ -183,7 +213,7 @@ def test_import_keeps_a_room_that_is_too_small_only_where_an_operator_says_so(si
     assert ("Art" in page.text("#over_capacity"), "Art" in page.text("#displaced")) == (True, False)
     page.submit()
     assert site.run("allocations", "--term", term).count(f"{term}-1") == 1
-    assert "49 students, 48 seats" in browse(f"/hoy?periodo={term}", language="en").text("#over_capacity")
+    assert "49 students, 48 seats" in accepted_crowding(browse, term)
     assert "2 unchanged" in preview_list_with_rooms(browse, term).text("main")
 
 

@@ -96,6 +96,7 @@ def test_signing_out_ends_the_session(browse):
 
 def test_form_input_survives_session_expiry(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
+    page.locator("#facultad").select_option("1")
     page.get_by_label("Curso o evento").fill("Teatro")
     page.get_by_text("Características de las aulas").click()
     page.locator("#puestos").fill("x")
@@ -128,6 +129,7 @@ def test_selected_file_survives_sign_in_in_another_tab(site: Site, visit: Visito
 def test_without_scripts_expired_session_reports_the_unsent_form_and_returns_to_it(site, browse):
     page = browse("/pedir")
     form_url = page.url
+    page.select("#facultad", "1")
     page.fill("Curso o evento", "Teatro")
     page.cookies.clear()
     page.submit()

@@ -10,7 +10,7 @@ from tests.web.test_offers import term as term
 
 
 def test_form_spreads_a_request_and_repeats_it(browse, term):
-    page = browse(f"/pedir?periodo={term}&programa=Art&salones=2&puestos=200", language="en")
+    page = browse(f"/pedir?facultad=1&periodo={term}&programa=Art&salones=2&puestos=200", language="en")
     page.check("[name=repartir]")
     page.submit()
     assert "leave the numbers of classrooms and labs empty" in page.text("main")

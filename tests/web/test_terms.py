@@ -48,7 +48,7 @@ def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site,
     assert "Exámenes13 al 17 de octubre" in page.text("#breaks tbody tr")
     check_look(page, "term-dates")
 
-    page.goto("/pedir?periodo=2031-2&programa=Charla&salones=1&puestos=50&cuando=14+oct+10-12")
+    page.goto("/pedir?facultad=1&periodo=2031-2&programa=Charla&salones=1&puestos=50&cuando=14+oct+10-12")
     assert "14 de octubre, 10:00–12:00" in page.text(".understood")
     page.submit()
     assert re.search("14 de octubre, 10:00–12:00 · .* · 2031-2", page.text("#request"))
@@ -234,7 +234,7 @@ def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     page.goto(f"{page.url}&vista=mapa")
     assert "El periodo está cerrado" in page.text("#summary")
     assert page.count("#plan a.taken") == 1
-    page.goto("/pedir?periodo=2031-1&programa=Física")
+    page.goto("/pedir?facultad=1&periodo=2031-1&programa=Física")
     assert "El periodo 2031-1 está cerrado" in page.text("main")
     assert page.count("#programa") == 0
     check_look(page, "ask-closed")

@@ -156,20 +156,25 @@ def _release_or_dismissal_reason(booking: Booking) -> str | None:
 def inherit_denied_row_origin(
     history: RequestHistory, number: int, faculty_id: int, request: RoomRequest
 ) -> RoomRequest:
-    """Give a request that repeats the denied request `number` by hand the origin of that request's row, if it has one.
+    """Give a request that repeats the denied or released request `number` by hand the origin of its row, if any.
 
     The next import then finds the row's booking, and treats the differences as changes made by hand.
     """
     requirements: Requirements = request.fit or ANY
     denial = history.find_booking(number)
     origin = None
-    if denial is not None and denial.state == DENIED and denial.term.name == request.term:
+    if denial is not None and denial.state in (DENIED, RELEASED) and denial.term.name == request.term:
         names = section_name(request.program, requirements.group), *requirements.also
         origin = _origin_of_unbooked_row(history, denial, (faculty_id, names))
         if origin and request.fit and not requirements.accounts:
             instructors = RowInstructors(denial.calendar, requirements.since)
             request = request._replace(fit=instructors.inherit(requirements, [denial.requirements]))
     return request._replace(fit=request.fit and request.fit._replace(origin=origin.to_stored() if origin else ()))
+
+
+def is_row_unbooked(history: RequestHistory, booking: Booking) -> bool:
+    """Return whether the row of a denied or released request is still in its list, and has no other booking."""
+    return _origin_of_unbooked_row(history, booking, (booking.faculty_id, booking.registered_names)) is not None
 
 
 def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: tuple[object, ...]) -> Origin | None:

@@ -19,7 +19,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.headcount import headcount_as_seats
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import dated_span_text
+from projections.rooms.domain.requirements import Requirements, dated_span_text
 from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import CONFIRMED, DENIED, RequestHistory
 from projections.rooms.queries.pending_decisions import denial_replaced_by, replacement_of
@@ -93,7 +93,7 @@ def describe_room_problems(
             yield translate("placements.over_capacity", room=room_id, seats=seats, students=students)
 
 
-def prefilled_form_url(booking: Booking) -> str:
+def prefilled_form_url(booking: Booking, requirements: Requirements) -> str:
     """Return the URL of the request form (`ops.web.rooms.pages.bookings.new_request`), prefilled from this request."""
     params = {
         "facultad": booking.faculty_id,
@@ -103,7 +103,6 @@ def prefilled_form_url(booking: Booking) -> str:
         "periodo": booking.term.name,
         "menos": "1" if booking.parameters.partial else "",
     }
-    requirements = booking.requirements
     if not booking.room_count:
         requirements = headcount_as_seats(requirements)
         params |= {"salones": "", "laboratorios": "", "repartir": "1"}

@@ -29,6 +29,7 @@ from ops.web.views.date_fields import (
 )
 from ops.web.views.links import format_time_input
 from ops.web.views.room_choice import free_until, room_problems, suitable_rooms, why_no_room_suits
+from ops.web.views.selected_meeting import has_ended
 from projections.rooms.domain.catalog import SEATS_MAX, Room
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
@@ -36,6 +37,7 @@ from projections.rooms.domain.name_matching import normalize_name
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import resolve_dates, span_on_date
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.series import Series
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.history.booking import Booking
 from projections.rooms.policies.fewest_rooms import rooms_for_headcount, total_seats
@@ -310,19 +312,20 @@ class BookingForm:
 def form_values_of(booking: Booking) -> dict[str, str]:
     """Return the values of the form that asks for a booking again.
 
-    If the form cannot express its repetition, they describe the first meeting.
+    They leave out past meetings. If the form cannot express its repetition, they describe the first meeting.
     """
     calendar, requirements = booking.calendar, booking.requirements
+    meetings = _meetings_to_repeat(booking)
+    room_ids = _last_room_ids(booking)
     values = {
         "titulo": booking.name,
         "periodo": booking.term.name,
         "facultad": str(booking.faculty_id),
-        "aula": booking.term.catalog.ids[booking.placements[0].room],
-        "personas": str(requirements.seats or ""),
+        "aulas" if len(room_ids) > 1 else "aula": "\t".join(room_ids),
+        "personas": str(booking.headcount or requirements.seats or ""),
         "necesita": ", ".join(requirements.needs),
-        "repite": str(booking.number),  # stands for its note, which must not be in a URL
+        "repite": str(booking.number),  # stands for its note and contact, which must not be in a URL
     }
-    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
     if calendar is None or not meetings:
         return values
     first, start, end = meetings[0]
@@ -332,6 +335,25 @@ def form_values_of(booking: Booking) -> dict[str, str]:
         if list(meetings) == [(day, start, end) for day in days if not calendar.break_on(day)]:
             return values | {"repetir": repetition, "ultimo": str(meetings[-1].day)}
     return values
+
+
+def _meetings_to_repeat(booking: Booking) -> list[Occurrence]:
+    """Return the coming meetings, or else the past ones. The form cannot express the exceptions of a series."""
+    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
+    if booking.calendar is not None and booking.requirements.hours:
+        series = Series.of(booking.requirements, booking.calendar)
+        if series.skips_breaks and meetings:
+            meetings = replace(series, exceptions={}, paused=NEVER, added=frozenset()).meetings
+    return [meeting for meeting in meetings if not has_ended(meeting)] or list(meetings)
+
+
+def _last_room_ids(booking: Booking) -> list[str]:
+    """Return the rooms of a booking's last meeting."""
+    meetings = booking.dated_times(Times.of(booking.hours)).occurrences()
+    if booking.calendar is None or not meetings:
+        return list(booking.proposed_room_ids)
+    last_meeting = Times((span_on_date(*meetings[-1], booking.calendar),))
+    return [booking.term.catalog.ids[room] for room, times, _ in booking.placements if times.overlaps(last_meeting)]
 
 
 def _expand_repetition_dates(first: date, last: date, repetition: str) -> list[date]:

@@ -9,13 +9,14 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from es.name_validation import fold_for_search
+from projections.rooms import events
 from projections.rooms.directory.format_levels import SIXTH_LEVEL
 from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.instructors import taught_meetings
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.requested_dates import times_by_enrollment
+from projections.rooms.domain.requested_dates import seats_during, times_by_enrollment
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.booking import Booking
@@ -147,6 +148,24 @@ def pending_decisions(
         )
     )
     return PendingDecisions(tuple(sections), tuple(_pending_closures(query, today, remaining_times)))
+
+
+def is_accepted_over_capacity(history: RequestHistory, section: PendingSection, today: date) -> bool:
+    """Return whether an operator chose a crowded section's room, and it has neither grown nor moved since."""
+    if section.kind != OVER_CAPACITY:
+        return False
+    booking = history.booking_by_number(section.request)
+    accepted = booking.at(0)
+    if accepted.parameters.policy != events.OVER_CAPACITY or section.fit.seats > accepted.requirements.seats:
+        return False
+    remaining_times = ALWAYS if booking.calendar is None else booking.calendar.days(today)
+    state = booking.to_state()
+    # A few meetings in a room that is large enough, as during a closure, leave nothing new to decide.
+    return all(
+        room.id in booking.proposed_room_ids
+        or room.seats >= seats_during(booking.requirements, times, booking.calendar)
+        for room, times in state.rooms_during(state.meetings & remaining_times).items()
+    )
 
 
 def _choose_free_rooms(

@@ -16,8 +16,15 @@ from ops.web.views.links import MEETING_PATH, meeting_url
 from ops.web.views.selected_meeting import LATER, SCOPE_FIELD, has_ended
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import Overview
-from projections.rooms.queries.pending_decisions import CLOSED_ROOM, KINDS, PendingClosure, PendingSection
+from projections.rooms.queries.pending_decisions import (
+    CLOSED_ROOM,
+    KINDS,
+    PendingClosure,
+    PendingSection,
+    is_accepted_over_capacity,
+)
 
+ACCEPTED_OVER_CAPACITY: Final = "accepted_over_capacity"
 PAGE_ROWS: Final = 50
 NAMED: Final = 3
 """The number of rows that a folded group names, and of rooms that a closure names."""
@@ -47,6 +54,11 @@ class DecisionGroup(NamedTuple):
     rows: Sequence[DecisionRow]
     placeable_count: int = 0
 
+    @property
+    def is_decided(self) -> bool:
+        """Whether the group only recalls earlier decisions, and so is shown below the list."""
+        return self.kind in (CLOSED_ROOM, ACCEPTED_OVER_CAPACITY)
+
 
 def user_faculty_ids(person: SignedInUser | None) -> set[int]:
     """Return the faculties to which the user's list is limited. It is empty for operators and auditors."""
@@ -70,12 +82,12 @@ def pending_decision_groups(
 ) -> Iterator[DecisionGroup]:
     """Yield the groups that have rows. The group of kind `unfolded` has a page of rows, the others only a few."""
     closures = overview.pending.closures
-    for kind in KINDS:
-        sections = [
-            section
-            for section in overview.pending.sections
-            if section.kind == kind and (not faculty_ids or section.faculty_id in faculty_ids)
-        ]
+    sections_by_kind: dict[str, list[PendingSection]] = {kind: [] for kind in (*KINDS, ACCEPTED_OVER_CAPACITY)}
+    for section in overview.pending.sections:
+        if not faculty_ids or section.faculty_id in faculty_ids:
+            is_accepted = is_accepted_over_capacity(history, section, overview.today)
+            sections_by_kind[ACCEPTED_OVER_CAPACITY if is_accepted else section.kind].append(section)
+    for kind, sections in sections_by_kind.items():
         total = len(closures if kind == CLOSED_ROOM else sections)
         if not total:
             continue

@@ -82,6 +82,8 @@ def build_routes(
         params = request.query_params
         number = max(_parse_optional_int(params.get("pagina", "")) or 1, 1)
         is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
+        unfolded = params.get("ver", "")
+        groups = list(pending_decision_groups(history, overview, person, faculty_ids, unfolded, number, translate))
         return render_template(
             request,
             "rooms/today.html",
@@ -91,11 +93,8 @@ def build_routes(
             term_line=term_position_in_words(overview, translate),
             in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
-            groups=list(
-                pending_decision_groups(
-                    history, overview, person, faculty_ids, params.get("ver", ""), number, translate
-                )
-            ),
+            groups=[group for group in groups if not group.is_decided],
+            decided_groups=[group for group in groups if group.is_decided],
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
             page_number=number,
             page_rows=PAGE_ROWS,
@@ -137,7 +136,11 @@ def _adjacent_week_dates(overview: Overview) -> list[list[date]]:
         return []
     current_week = calendar.week_of(overview.day.day)
     starts = [calendar.week_one_start + timedelta(weeks=current_week - 1 + offset) for offset in (-1, 0, 1)]
-    return [[start + timedelta(days) for days in range(7)] for start in starts]
+    return [_week_from(start) for start in starts]
+
+
+def _week_from(start: date) -> list[date]:
+    return [start + timedelta(days) for days in range(7)]
 
 
 def _date_title(translate: Translations, day: date) -> str:

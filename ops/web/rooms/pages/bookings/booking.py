@@ -43,6 +43,7 @@ from projections.rooms.queries.overview import nearest_day
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
+_NUMBER_CHARS_MAX: Final = 15
 _ROOM_LIST_CHARS_MAX: Final = 10_000
 _CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
@@ -92,14 +93,14 @@ def build_routes(
         owner = person.owner if person else ""
         return next((each for each in history.bookings_with_id(transaction_id) if owner in ("", each.owner)), None)
 
-    def note_to_repeat(request: Request) -> str:
-        """Return the note of the request that the user asks for again."""
-        reader = signed_in_user(request).reader
-        number = request.query_params.get("repite")
-        for booking in history.bookings_of_owner(reader.account):
-            if str(booking.number) == number:
-                return dict(reader.details_of(booking.at(0))).get("note", "")
-        return ""
+    def details_to_repeat(request: Request) -> dict[str, str]:
+        """Return the details of the booking that the user repeats. A requester can repeat only their own."""
+        person = signed_in_user(request)
+        number = request.query_params.get("repite", "")[:_NUMBER_CHARS_MAX]
+        booking = history.find_booking(int(number)) if number.isascii() and number.isdecimal() else None
+        if booking is None or booking.owner != person.owner:
+            return {}
+        return dict(person.reader.details_of(booking.at(0) if booking.owner else booking))
 
     def ask_for_dates(request: Request, values: dict[str, str], term: str) -> Response:
         """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
@@ -128,7 +129,8 @@ def build_routes(
         # This is a lecturer's only link to the timetable, so it must lead there while no term accepts requests.
         if is_requester(request) and not params and not any(takes_requests(request, term) for term in history.terms):
             return RedirectResponse("/aulas", 303)
-        term, person = select_term(request, values), current_user(request)
+        term = select_term(request, values)
+        person = current_user(request)
         calendar = map_builder.calendar(term)
         is_closed = term in history.terms and history.terms[term].closed_seq
         faculties = faculties_for(request)
@@ -145,7 +147,9 @@ def build_routes(
             # The URL carries the transaction id, so submitting twice creates only one booking.
             if person and person.owner and (own := history.bookings_of_owner(person.owner)):
                 values["facultad"] = values["facultad"] or str(own[-1].faculty_id)
-            values["nota"] = values["nota"] or note_to_repeat(request)
+            details = details_to_repeat(request)
+            values["nota"] = values["nota"] or details.get("note", "")
+            values["contacto"] = values["contacto"] or details.get("contact", "")
             return redirect_to_form(
                 request, BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())}
             )
@@ -167,9 +171,6 @@ def build_routes(
             booking=booking,
             errors=errors,
             faculties=faculties,
-            faculty_id=faculty_id,
-            # The faculty decides who answers, so a requester who has several must choose.
-            asks_faculty=limits.is_for_requester and len(faculties) > 1 and values["facultad"] != str(faculty_id),
             repetitions=REPETITIONS,
             until=None if until is None else f"{until // 60}:{until % 60:02}",
             features=sorted(
@@ -190,6 +191,8 @@ def build_routes(
             return redirect_to_form(request, BOOKING_PATH, values | {"aulas": ""})  # for a new proposal
         person = signed_in_user(request)
         translate = translations_for(request)
+        if not values["facultad"] and faculties_for(request):
+            return redirect_to_form(request, BOOKING_PATH, values | {"revisar": "1"})
         if values["facultad"] not in map(str, faculties_for(request)):
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
@@ -244,7 +247,7 @@ def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) 
 
 
 def _selected_faculty(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> int:
-    """Return the faculty that the form names, or else the first that may book the chosen room."""
+    """Return the faculty whose free rooms the form lists: the chosen one, or else the first that may book the room."""
     room = catalog.bits[catalog.ids.index(values["aula"])] if values["aula"] in catalog.ids else 0
     return min(faculty_ids, key=lambda key: (str(key) != values["facultad"], bool(room & ~catalog.rooms_open_to(key))))
 

@@ -39,6 +39,7 @@ from ops.web.views.booking_advice import (
 )
 from ops.web.views.booking_page import booking_page_context
 from ops.web.views.links import MEETING_PATH, request_url, undo_url
+from ops.web.views.rebooking import find_rebooking
 from ops.web.views.request_meetings import room_rows, rooms_by_building
 from ops.web.views.room_map import RoomMapBuilder
 from ops.web.views.selected_meeting import require_booking_from_url
@@ -112,6 +113,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
             arrows=list(_sequence_diagram_arrows(booking, translate)),
             hash=await follower.batch_hash_at(last),
+            rebooking=find_rebooking(history, booking, person),
             may_change=is_changeable,
             may_dismiss=may_dismiss(person, booking),
             left_s=None if booking.owner else _seconds_left_to_answer(request, booking),
@@ -152,7 +154,7 @@ def build_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence
             "blocked": blocked_room_rows(history, booking, shortfall.blocked, translate),
             "more_blocked": shortfall.more_blocked,
             "offers": list(build_remedy_offers(booking, remedies, person, translate)),
-            "ask_again": prefilled_form_url(booking) if may_ask_again else None,
+            "ask_again": prefilled_form_url(booking, booking.requirements) if may_ask_again else None,
         }
 
     return [
