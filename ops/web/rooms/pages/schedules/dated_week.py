@@ -34,7 +34,7 @@ from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.timetable import instructor_requests
 
 LANES_MAX: Final = 3
-"""With more simultaneous meetings or rooms than this, each day is drawn as a list, which cuts off no text."""
+"""With more simultaneous meetings than this, each day is drawn as a list."""
 
 
 class DayColumn(NamedTuple):
@@ -90,7 +90,7 @@ def render_week_page(
         dates=context.with_year(date_range_in_words(columns[0].day, columns[-1].day, translate)),
         week=week,
         columns=columns,
-        is_list=any(block.lanes * block.room_count > LANES_MAX for column in columns for block in column.blocks),
+        is_list=any(_needs_list_layout(block) for column in columns for block in column.blocks),
         hours=hours,
         now_on=partial(current_time_css_classes, context.builder.now, hours=hours),
         position=position_css_classes,
@@ -102,6 +102,11 @@ def render_week_page(
         nearest_day=nearest_meeting or nearest_day(schedule.calendar, context.day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
     )
+
+
+def _needs_list_layout(block: Block) -> bool:
+    """The grid sizes a block by its duration, which would cut off a list of rooms."""
+    return block.lanes > LANES_MAX or block.room_count > 1
 
 
 def _week_dates(context: ScheduleContext) -> tuple[date, ...]:
