@@ -252,4 +252,4 @@ def test_preview_of_a_break_says_whether_lecturers_are_notified(campus, server):
     campus.run(*request, "Ethics", 1, 0, "--when", "Tu 8-9", "--account", "ines@example.edu")
     assert "are notified by email" in page.post(page.url, fields).text
     page.post(page.url, fields | {"confirma": "1"})
-    assert "Strike" in wait_for_mail(server, "ines@example.edu")["Subject"]
+    assert "Strike" in wait_for_mail(server, "ines@example.edu").get_content()

@@ -214,14 +214,19 @@ def test_rooms_are_released_with_a_reason(site, browse, visit):
     assert "el grupo se canceló" in page.text("main")
 
 
+def test_term_without_meeting_times_counts_its_taken_rooms(site, browse):
+    site.run("request", "Física", 2, 0, "--faculty", 2, "--term", "2038-2")
+    assert browse("/periodos").find("#terms tr", "2038-2").text("td.num") == "440 (2 ocupadas) · Ocupación"
+
+
 def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     for options in ((), ("--when", "Mo 8-10", "--group", "01"), ("--when", "Tu 8-10", "--group", "02")):
         site.run("request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1", *options)
     page = browse("/periodos")
     row = page.find("tr", "2031-1")
-    assert row.texts("td.num") == ["440", "2 · Ocupación"]
+    assert row.texts("td.num") == ["440 · Ocupación"]
     page.click(row.link("Cerrar"))
-    assert "asignación de 2 aulas. 2 grupos tienen aulas por horas." in page.text("main")
+    assert "reservas de 2 aulas. 2 grupos tienen aulas por horas." in page.text("main")
     check_look(page, "close-term")
     page.fill("#nombre", "2031-2")
     page.submit()

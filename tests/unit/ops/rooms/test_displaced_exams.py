@@ -78,10 +78,10 @@ def test_mail_names_the_title_and_the_rooms_that_an_exam_keeps(campus):
 
 
 def test_mail_names_the_rooms_of_each_sitting(campus):
-    book(105, "2035-10-08 8-10, 2035-10-15 8-10")
+    book(105, "2035-10-08 8-10, 2035-10-10 8-10")
     body = mail_about_closure(campus)["owner:ana@example.edu"].body
     assert "Where: Medium, Large (October 8" in body
-    assert "Where: Small, Large (October 15" in body
+    assert "Where: Small, Large (October 10" in body
 
 
 def test_room_list_and_explanation_count_the_people_whom_a_smaller_room_unseats(campus):
