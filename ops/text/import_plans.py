@@ -68,7 +68,8 @@ def unrelated_list_warning(preview: ListPreview, term: str, translate: Translati
     if matches_little and not is_excerpt:
         return translate("imports.unrelated_list", count=unchanged, total=total, term=term, missing=missing)
     if preview.withdrawn_bookings and missing >= _MISSING_MIN and missing > total / 4:
-        return translate("imports.incomplete_list", total=total, term=term, missing=missing)
+        released = preview.release_count  # includes the sections that leave cross-listed classes
+        return translate("imports.incomplete_list", total=paired + released, term=term, missing=released)
     return ""
 
 

@@ -177,6 +177,17 @@ def test_heading_names_the_days_that_change(browse, course, term, action, fields
     assert "Done." in page.text("#summary") and days in page.text("h1")
 
 
+def test_move_shows_the_title_of_a_short_booking(site, browse, term):
+    options = "--faculty", 1, "--term", term, "--when", "2026-10-22 8-10", "--detail", "title=Midterm"
+    site.run("request", "Optics", 1, 0, *options)
+    [booking] = site.rows("allocations", "--term", term)
+    page = browse(f"/aulas/corregir?periodo={term}&accion=mover&aula={booking['classrooms'][0]}", language="en")
+    assert "Midterm" in page.text("main")
+    page.fill("#motivo", "flood")
+    page.submit()
+    assert "Midterm" in page.text("#placed")
+
+
 def test_strongest_green_means_that_all_rooms_are_free(browse, course, term):
     cells = browse(f"/hoy?periodo={term}&fecha=2026-10-20").find_all(".hourly tbody tr")[0].find_all("td")
     assert {(cell.text(), cell["class"]) for cell in cells} == {("3", "free-4"), ("2", "free-3")}

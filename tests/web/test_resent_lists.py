@@ -107,7 +107,7 @@ def test_missing_sections_of_other_courses_are_folded_unless_they_are_released(p
     preview(hourly_rows() + LAW + "1,Law,02,20,Mo 10-12,\n").submit()
     page = preview(LAW)
     assert page.texts("#counts li") == ["1 unchanged", "31 missing"]
-    assert page.text("#missing h2") == "31 sections are missing from this list, and stay as they are"
+    assert page.text("#missing h2") == "31 sections are missing from this list, and are kept"
     assert page.texts("#missing > table a") == ["Law 02"]
     assert page.count("#missing details:not([open]) tbody tr") == 30
 

@@ -197,6 +197,7 @@ def test_import_pauses_when_a_row_gets_another_room_than_previewed(site, browse,
     site.run(*request)
     page.click(f"Importar {AT_ONCE_MAX + 10} filas")
     assert "se planificaron de nuevo" in page.text("#progress")
+    assert "Todavía no se ha reservado" not in page.text("#progress")
     assert "Fila 2, Danza: recibió" in page.text("#progress")
     check_look(page, "halted")
     send(page, page.text("#progress button.main"))

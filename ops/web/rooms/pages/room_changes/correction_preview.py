@@ -32,7 +32,6 @@ from ops.text.actors import actor_in_words
 from ops.text.corrections import (
     closures_in_words,
     correction_times,
-    requirements_in_words,
     section_rooms_in_words,
     section_state_in_words,
 )
@@ -58,6 +57,7 @@ from ops.web.actions.unconfirmed_corrections import (
 )
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
+from ops.web.rooms.pages.room_changes.section_details import section_details_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
@@ -398,7 +398,7 @@ def _affected_section_rows(
         yield AffectedSectionRow(
             old_section.request,
             section.name,
-            requirements_in_words(section.requirements, pending_correction.calendar, translate),
+            section_details_in_words(section.name, section.requirements, pending_correction.calendar, translate),
             old_text if section.requirements == old_section.fit else section_state_in_words(old_section, translate),
             _new_rooms(section, translate),
             unplaced_dates,

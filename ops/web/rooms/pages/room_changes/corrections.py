@@ -25,7 +25,6 @@ from ops.services.bookings.corrections import CorrectionBuilder
 from ops.services.bookings.shared_closures import moves_needed_in_other_terms
 from ops.services.days import DayRange
 from ops.services.errors import Forbidden, InvalidInput, input_error_in_words
-from ops.text.corrections import requirements_in_words
 from ops.text.dates import date_range_in_words, dates_in_words
 from ops.text.translations import Translations
 from ops.web.actions.commands import (
@@ -43,6 +42,7 @@ from ops.web.actions.uploads import Uploads
 from ops.web.forms import read_form
 from ops.web.live.log_follower import LogFollower
 from ops.web.rooms.pages.room_changes.correction_choices import room_choices
+from ops.web.rooms.pages.room_changes.section_details import section_details_in_words
 from ops.web.routes import Access, PageRoute
 from ops.web.server import render_template, translations_for
 from ops.web.sessions import signed_in_user
@@ -300,7 +300,7 @@ def _other_term_move_links(
 
 def _describe_occupant(occupant: Occupant, translate: Translations) -> str:
     """Describe a section's meeting times and enrollment, followed by the meetings to move unless all of them do."""
-    needs = requirements_in_words(occupant.section.fit, occupant.when.calendar, translate)
+    needs = section_details_in_words(occupant.section.names[0], occupant.section.fit, occupant.when.calendar, translate)
     return ": ".join(filter(None, (needs, dates_in_words(occupant.when, translate))))
 
 
