@@ -229,7 +229,7 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(browse, che
     page.click("Vista previa")
     assert "podrían identificar un curso: Serie" in page.text("#warnings")
     check_look(page, "merged-courses")
-    page.select("Serie", "programa")
+    page.select("Serie", "curso")
     page.click("Actualizar la vista previa")
     assert "Geología 2300 A" in page.text("#new")
     assert page.count("#warnings") == 0

@@ -225,7 +225,7 @@ def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(ca
     number = re.search(r"solicitud=(\d+)", url)[1]
     for path in ("/solicitudes", f"/solicitudes/{number}"):
         assert "ancelled" in site.text(path)
-        assert "no room" not in site.text(path)
+        assert "no room" not in re.sub(r"<option.*?</option>", "", site.get(path))  # the filter lists every result
     assert f"/registro/{site.follower.history.seq}/deshacer?volver=%2Fsolicitudes" in site.get(f"/solicitudes/{number}")
     assert "cancelled" in site.text("/aulas?fecha=2027-03-15").lower()
 
