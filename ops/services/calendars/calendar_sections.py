@@ -75,7 +75,6 @@ def select_sections(
     room: str | None = None,
     building: str | None = None,
     program: str | None = None,
-    numbers: Collection[int] | None = None,
 ) -> TermSections:
     """Return a term's confirmed sections, and the released ones that have met, optionally filtered.
 
@@ -95,9 +94,16 @@ def select_sections(
     sections = tuple(
         _build_calendar_section(booking)
         for booking in _bookings_with_meetings(history, term_history, positions)
-        if (program is None or program in _program_names(booking)) and (numbers is None or booking.number in numbers)
+        if program is None or program in _program_names(booking)
     )
     return TermSections(term_history.calendar_at(seq), sections, rooms)
+
+
+def select_sections_by_number(history: RequestHistory, term: str, numbers: Collection[int]) -> TermSections:
+    """Like `select_sections`, for the requests with these numbers."""
+    term_history = history.terms[term]
+    bookings = [booking for booking in _bookings_with_meetings(history, term_history) if booking.number in numbers]
+    return TermSections(term_history.calendar_at(history.seq), tuple(map(_build_calendar_section, bookings)))
 
 
 def _selected_single_room_ids(term: TermRoomHistory, room: str | None, building: str | None) -> tuple[str, ...]:

@@ -6,7 +6,12 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ops.services.calendars.calendar_sections import CalendarSection, ChangeStamp, select_sections
+from ops.services.calendars.calendar_sections import (
+    CalendarSection,
+    ChangeStamp,
+    select_sections,
+    select_sections_by_number,
+)
 from ops.services.calendars.class_bookings import course_booking_numbers, section_booking_numbers
 from ops.web.views.downloads import attachment_response
 from ops.web.views.feed_cache import MEDIA_TYPE
@@ -34,7 +39,7 @@ def render_calendar_file(
         selection = select_sections(history, term, room=name)
     else:
         find_numbers = course_booking_numbers if kind == PROGRAM else section_booking_numbers
-        selection = select_sections(history, term, numbers=find_numbers(history, term, name))
+        selection = select_sections_by_number(history, term, find_numbers(history, term, name))
     if not (selection.sections or selection.rooms):
         raise HTTPException(404, context.builder.translate("week.none_such", name=name))
     stamp = ChangeStamp(len(history.directory.earlier_time_zones), int(context.builder.now.timestamp()) * 1_000_000)
