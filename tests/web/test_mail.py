@@ -251,5 +251,5 @@ def test_preview_of_a_break_says_whether_lecturers_are_notified(campus, server):
     assert "the classes list no accounts" in page.post(page.url, fields).text
     campus.run(*request, "Ethics", 1, 0, "--when", "Tu 8-9", "--account", "ines@example.edu")
     assert "are notified by email" in page.post(page.url, fields).text
-    page.post(page.url, fields | {"confirma": "1"})
+    page.post(page.url, fields)
     assert "Strike" in wait_for_mail(server, "ines@example.edu").get_content()

@@ -132,7 +132,7 @@ def build_routes(
         except InvalidDates as error:
             return await show_dates_form(request, _describe_date_error(error, translate), form)
         is_running = not is_new_term and follower.history.terms[term].closed_seq is None and today() in calendar
-        if plan.command.pauses and is_running and "confirma" not in form:
+        if plan.command.pauses and is_running and "revisar" in form:
             new_break = parse_break(plan.command.pauses[0])
             show_preview = partial(show_break_preview, term=term, calendar=calendar, new_break=new_break)
             return await render_page_in_worker(show_preview)(request)
