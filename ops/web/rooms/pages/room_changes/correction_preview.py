@@ -158,7 +158,8 @@ def build_routes(follower: LogFollower, previews: CorrectionPreviews, sender: Co
         action = PageAction(
             request, f"corrected a term: {origin.kind}", term=command.term, subject=origin.subject, reason=reason
         )
-        pending_correction.is_sent, message = True, correction_request(command)
+        message = correction_request(command)
+        pending_correction.is_sent = True
         answer = await action.send(sender, message, principal(command.actor))
         if isinstance(answer, TermChangeReply):
             pending_correction.command = command
