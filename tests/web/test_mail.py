@@ -248,8 +248,8 @@ def test_preview_of_a_break_says_whether_lecturers_are_notified(campus, server):
     fields = {"pausa": "Strike", "inicio": page.value("#desde"), "fin": page.value("#hasta")}
     request = "request", "--faculty", 1, "--term", "pause"
     campus.run(*request, "Logic", 1, 0, "--when", "Mo 8-9")
-    assert "the classes list no accounts" in page.post(page.url, fields).text
+    assert "the classes list no accounts" in page.post(page.url, fields | {"revisar": "1"}).text
     campus.run(*request, "Ethics", 1, 0, "--when", "Tu 8-9", "--account", "ines@example.edu")
-    assert "are notified by email" in page.post(page.url, fields).text
+    assert "are notified by email" in page.post(page.url, fields | {"revisar": "1"}).text
     page.post(page.url, fields)
     assert "Strike" in wait_for_mail(server, "ines@example.edu").get_content()
