@@ -71,7 +71,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     page.submit()
     page.click("Log")
     lines = [line for line in page.texts("#events tbody tr") if "Import for" in line or "Algebra" in line]
-    assert len(lines) == 1 and f"Import for term {term}: 2 booked, 1 denied" in lines[0]
+    assert len(lines) == 1 and f"Import for term {term}: 2 booked, 1 without a room" in lines[0]
     file_hash = sha256(COURSES).hexdigest()
     assert f"SHA-256 of the file: {file_hash}" in lines[0]
     starts = browse("/registro?tipo=imports")
@@ -87,7 +87,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     assert browse("/periodos", "faculty:2", "program:2/*").count(".imports a") == 0
     page.click("Terms")
     row = page.find(".imports", f"term {term}").find("tbody tr")
-    assert "courses.csv" in row.text() and "2 booked, 1 denied" in row.text()
+    assert "courses.csv" in row.text() and "2 booked, 1 without a room" in row.text()
     assert "Choir" in page.click(row.link("Download")).text
     page.click(row.link("Undo"))
     page.submit()
@@ -96,7 +96,7 @@ def test_import_has_one_row_under_terms_and_one_line_in_the_log(browse, term, ch
     assert "Undo of an import" in newest and "Import for term" in previous
     assert file_hash not in newest
     page.click("Terms")
-    assert "Undo sent" in page.find(".imports", f"term {term}").text()
+    assert "Undo requested" in page.find(".imports", f"term {term}").text()
 
 
 def test_double_booked_sections_are_combined_only_on_request(browse, term, check_look):
@@ -154,6 +154,38 @@ def test_closure_names_its_room_and_folds_the_others(browse, course, term):
     assert page.text("h1") == f"Close {room}"
     assert page.count("details:not([open]) [name=elegida]") == 3
     assert page.is_checked(room)
+
+
+@pytest.mark.parametrize(
+    ("action", "fields", "days"),
+    [
+        ("cerrar", {"#hasta": "2026-10-30"}, "October 14 to 30"),
+        ("cerrar", {}, "October 14 to"),
+        ("cerrar", {"#durante": "Tu 10-12"}, "October 20 to"),
+        ("cerrar", {"#desde": "2026-10-05", "#hasta": "2026-10-30"}, "October 5 to 30"),
+        ("mover", {"#hasta": "2026-10-30"}, "October 14 to 30"),
+    ],
+)
+def test_heading_names_the_days_that_change(browse, course, term, action, fields, days):
+    room = course.text("h1").rpartition(" ")[2]
+    page = browse(f"/aulas/corregir?periodo={term}&accion={action}&aula={room}", language="en")
+    for name, value in {**fields, "#motivo": "flood"}.items():
+        page.fill(name, value)
+    page.submit()
+    assert days in page.text("h1")
+    page.submit()
+    assert "Done." in page.text("#summary") and days in page.text("h1")
+
+
+def test_move_shows_the_title_of_a_short_booking(site, browse, term):
+    options = "--faculty", 1, "--term", term, "--when", "2026-10-22 8-10", "--detail", "title=Midterm"
+    site.run("request", "Optics", 1, 0, *options)
+    [booking] = site.rows("allocations", "--term", term)
+    page = browse(f"/aulas/corregir?periodo={term}&accion=mover&aula={booking['classrooms'][0]}", language="en")
+    assert "Midterm" in page.text("main")
+    page.fill("#motivo", "flood")
+    page.submit()
+    assert "Midterm" in page.text("#placed")
 
 
 def test_strongest_green_means_that_all_rooms_are_free(browse, course, term):

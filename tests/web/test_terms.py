@@ -48,7 +48,7 @@ def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site,
     assert "Exámenes13 al 17 de octubre" in page.text("#breaks tbody tr")
     check_look(page, "term-dates")
 
-    page.goto("/pedir?periodo=2031-2&programa=Charla&salones=1&puestos=50&cuando=14+oct+10-12")
+    page.goto("/pedir?facultad=1&periodo=2031-2&programa=Charla&salones=1&puestos=50&cuando=14+oct+10-12")
     assert "14 de octubre, 10:00–12:00" in page.text(".understood")
     page.submit()
     assert re.search("14 de octubre, 10:00–12:00 · .* · 2031-2", page.text("#request"))
@@ -214,14 +214,19 @@ def test_rooms_are_released_with_a_reason(site, browse, visit):
     assert "el grupo se canceló" in page.text("main")
 
 
+def test_term_without_meeting_times_counts_its_taken_rooms(site, browse):
+    site.run("request", "Física", 2, 0, "--faculty", 2, "--term", "2038-2")
+    assert browse("/periodos").find("#terms tr", "2038-2").text("td.num") == "440 (2 ocupadas) · Ocupación"
+
+
 def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     for options in ((), ("--when", "Mo 8-10", "--group", "01"), ("--when", "Tu 8-10", "--group", "02")):
         site.run("request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1", *options)
     page = browse("/periodos")
     row = page.find("tr", "2031-1")
-    assert row.texts("td.num") == ["440", "2 · Ocupación"]
+    assert row.texts("td.num") == ["440 · Ocupación"]
     page.click(row.link("Cerrar"))
-    assert "asignación de 2 aulas. 2 grupos tienen aulas por horas." in page.text("main")
+    assert "reservas de 2 aulas. 2 grupos tienen aulas por horas." in page.text("main")
     check_look(page, "close-term")
     page.fill("#nombre", "2031-2")
     page.submit()
@@ -234,7 +239,7 @@ def test_closing_a_term_requires_typing_its_name(site, browse, check_look):
     page.goto(f"{page.url}&vista=mapa")
     assert "El periodo está cerrado" in page.text("#summary")
     assert page.count("#plan a.taken") == 1
-    page.goto("/pedir?periodo=2031-1&programa=Física")
+    page.goto("/pedir?facultad=1&periodo=2031-1&programa=Física")
     assert "El periodo 2031-1 está cerrado" in page.text("main")
     assert page.count("#programa") == 0
     check_look(page, "ask-closed")
@@ -319,7 +324,7 @@ def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(site,
     assert b"\r\nRRULE:FREQ=WEEKLY;BYDAY=MO,WE;UNTIL=20321127T235959\r\n" in page.click("Descargar").content
 
     page.goto("/reparto?periodo=2032-2")
-    assert page.texts("#shares tbody td") == ["Ciencias", "1", "1"]
+    assert page.texts("#shares tbody td") == ["Ciencias", "1"]
     check_look(page, "shares")
     page.click("Por facultad")
     page.fill("Horario de apertura", "lun 8-12")
@@ -328,3 +333,13 @@ def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(site,
     page.fill("Horario de apertura", "LMV 8-12")
     page.press_enter("Horario de apertura")
     assert "M" in page.text("#unclear")
+
+
+def test_publishing_without_a_public_timetable_names_the_missing_step(site, browse, check_look):
+    site.run("term", "dates", "2039-1", "2039-02-07", "2039-05-27")
+    page = browse("/periodos/reglas?periodo=2039-1")
+    page.check("[value=published]")
+    page.submit()
+    assert "public_timetable = true" in page.text("#visibility")
+    assert not page.count("#visibility a")
+    check_look(page, "published-privately")

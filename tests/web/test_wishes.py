@@ -31,7 +31,7 @@ def preview(page, text, name="lista.csv", term=None):
 
 def send(page, button):
     page.click(button)
-    assert "Se enviaron todas" in page.text("#progress")
+    assert "La importación terminó" in page.text("#progress")
 
 
 def open_term(site, term, rooms, tmp_path):
@@ -111,14 +111,14 @@ def test_resubmitting_a_file_creates_no_duplicate_requests(site, visit, browse):
     expect(result_cells).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$")])
     previewed = result_cells.all_inner_texts()
     visit.check_look(page, "wishes")
-    page.get_by_role("button", name="Enviar 3 solicitudes").click()
-    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    page.get_by_role("button", name="Importar 3 filas").click()
+    expect(page.locator("#progress")).to_contain_text("La importación terminó")
     expect(result_cells).to_have_text(previewed)
 
     again = browse("/pedir/lista")
     preview(again, WISHES, "deseos.csv")
     assert again.text("#counts .unchanged") == "2 sin cambios"
-    assert "No hay nada que enviar" in again.text("#progress")
+    assert "No hay nada que reservar" in again.text("#progress")
     allocations = site.run("allocations", "-o", "csv")
     assert len([line for line in allocations.splitlines() if "Biología" in line or "Física" in line]) == 2
 
@@ -195,8 +195,9 @@ def test_import_pauses_when_a_row_gets_another_room_than_previewed(site, browse,
     others = "".join(f"Canto {number};1\n" for number in range(AT_ONCE_MAX + 9))  # more than are in flight at once
     preview(page, f"Programa;Salones\nDanza;1\n{others}", term="coros")
     site.run(*request)
-    page.click(f"Enviar {AT_ONCE_MAX + 10} solicitudes")
+    page.click(f"Importar {AT_ONCE_MAX + 10} filas")
     assert "se planificaron de nuevo" in page.text("#progress")
+    assert "Todavía no se ha reservado" not in page.text("#progress")
     assert "Fila 2, Danza: recibió" in page.text("#progress")
     check_look(page, "halted")
     send(page, page.text("#progress button.main"))
@@ -228,7 +229,7 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(browse, che
     page.click("Vista previa")
     assert "podrían identificar un curso: Serie" in page.text("#warnings")
     check_look(page, "merged-courses")
-    page.select("Serie", "programa")
+    page.select("Serie", "curso")
     page.click("Actualizar la vista previa")
     assert "Geología 2300 A" in page.text("#new")
     assert page.count("#warnings") == 0
@@ -328,7 +329,8 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     rows = "Asignatura;Cupo;Horario;Requiere\nHistoria;20;Lu 8-10;\nRedes;20;Lu 8-10;pc\n{}\nLatín;20;Ma 8-10;"
     page = browse("/pedir/lista")
     preview(page, rows.format("Datos;20;Lu 8-10;pc"), term="plan")
-    assert "3 de 4 grupos reciben aula. Ningún plan puede asignar más." in page.text("#progress")
+    assert "3 de 4 grupos reciben aula. Todavía no se ha reservado" in page.text("#progress")
+    assert page.count(".remedy") == 0
     assert "2 grupos compiten por un aula" in page.text("#slots")
     assert re.search("Datos.*Hay un aula libre en", page.text("#unplaced"))
     send(page, "Reservar aula para 3 grupos")
@@ -340,7 +342,7 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(site,
     assert page.texts("#moves tbody td") == ["Latín", "Ma 8:00–10:00", "PC-1", "A-1"]
     check_look(page, "plan-moves")
     page.click("Reservar aula para un grupo y mover un grupo")
-    assert "Se movió una asignación" in page.text("#progress")
+    assert "Se movió una reserva" in page.text("#progress")
     allocated = {row["program"]: row["classrooms"] for row in site.rows("allocations", "--term", "plan")}
     assert allocated == {"Historia": ["A-1"], "Redes": ["PC-1"], "Latín": ["A-1"], "Robótica": ["PC-1"]}
 
@@ -362,6 +364,7 @@ def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(site, 
     preview(page, file.read_text(), term="orden")
     assert "3 de 5 grupos reciben aula" in page.text("#progress")
     assert "Un grupo más recibiría aula" in page.text("#order-hint")
+    assert "Ignorar el orden de las filas" in page.text(".remedy")
     page.check("Ignorar el orden de las filas")
     page.click("Actualizar la vista previa")
     assert "4 de 5 grupos reciben aula" in page.text("#progress")
@@ -405,8 +408,9 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
         site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 62)
 
     upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
-    assert page.texts("#changes .kind") == ["conflicto", "conflicto", "ausente"]
-    assert "No hay nada que enviar" in page.text("#progress")
+    assert page.texts("#changes .kind") == ["conflicto", "conflicto"]
+    assert page.count("#missing tbody tr") == 1
+    assert "No hay nada que reservar" in page.text("#progress")
     check_look(page, "conflicts")
     page.check("Usar los valores de la lista (Coro A)")
     page.check("Liberar también la que falta")
