@@ -44,14 +44,9 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
         sentences.append(translate("plan.all_assigned", count=total))
     if preview.crowded_count:  # moves concern the whole term, so this count includes other lists
         sentences.append(translate("plan.crowded", count=preview.crowded_count))
-    elif crowded_count := _count_crowded_classes(preview):
-        sentences.append(translate("plan.crowded_in_list", count=crowded_count))
+    elif preview.listed_crowded_count:
+        sentences.append(translate("plan.crowded_in_list", count=preview.listed_crowded_count))
     return " ".join(sentences)
-
-
-def _count_crowded_classes(preview: ListPreview) -> int:
-    """Count bookings instead of rows, because the rows of a cross-listed class share one."""
-    return len({row.request.key for row in preview.rows if row.too_small or row.is_over_capacity})
 
 
 def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:

@@ -147,6 +147,8 @@ def test_class_that_is_kept_in_a_small_room_is_counted(preview):
     page.check("[name=conserva]")
     page.click("Update the preview")
     assert "One section will be over capacity." in page.text(".decision b")
+    page.submit()
+    assert "One section will be over capacity." in preview(LAW.replace(",20,", ",60,") + ART).text(".decision b")
 
 
 def test_adding_changed_rows_is_folded_until_it_is_chosen(preview):

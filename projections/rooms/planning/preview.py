@@ -21,7 +21,12 @@ from projections.rooms.planning.term_bookings import SupersededAllocation as Sup
 from projections.rooms.planning.trial.booking_changes import BookingChanges, with_steps
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.planning.trial.preview_rows import RowPreparer
-from projections.rooms.planning.trial.room_details import count_allocated_rooms, count_crowded, rows_with_room_details
+from projections.rooms.planning.trial.room_details import (
+    count_allocated_rooms,
+    count_crowded,
+    count_crowded_rows,
+    rows_with_room_details,
+)
 from projections.rooms.planning.trial.row_clashes import rows_with_clashes, rows_with_held_rooms
 from projections.rooms.planning.trial.row_requests import RequestTrial, RoomPlanner, is_plannable_section
 from projections.rooms.state.term import Term
@@ -147,8 +152,11 @@ class ImportPreview:
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
                 rows[index] = _as_cross_listed_member(rows[index].wish, rows[row.same_as])
-        crowded_count = count_crowded(dry_run, open_term) if options.move else 0
-        return preview._replace(rows=list(rows.values()), crowded_count=crowded_count)
+        return preview._replace(
+            rows=list(rows.values()),
+            crowded_count=count_crowded(dry_run, open_term) if options.move else 0,
+            listed_crowded_count=count_crowded_rows(dry_run, open_term, rows, context.history),
+        )
 
     def _apply_term_rules(self, term: Term, options: ImportOptions, context: ListContext) -> ImportOptions:
         """Set the dry run's role and first day, and return the options that the term's rules leave to the sender."""

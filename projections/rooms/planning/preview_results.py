@@ -177,7 +177,13 @@ class UnlistedMember(NamedTuple):
     "unlisted",
     "unclear",
     "seq",
-    later=[("room_changes",), ("continuable",), ("steps", "missing_members"), ("crowded_count",)],
+    later=[
+        ("room_changes",),
+        ("continuable",),
+        ("steps", "missing_members"),
+        ("crowded_count",),
+        ("listed_crowded_count",),
+    ],
 )
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
@@ -202,6 +208,7 @@ class ListPreview(NamedTuple):
     steps: The amendments, replacements and room changes in order. One may free a room for another.
     missing_members: The sections that have left cross-listed classes.
     crowded_count: With `move`, the number of the term's bookings that still have a room with too few seats.
+    listed_crowded_count: The number of such bookings in this list, with or without `move`.
     """
 
     rows: Sequence[PreviewRow]
@@ -227,6 +234,7 @@ class ListPreview(NamedTuple):
     steps: Sequence[CorrectPlacements | ReplacementStep] = ()
     missing_members: Sequence[UnlistedMember] = ()
     crowded_count: int = 0
+    listed_crowded_count: int = 0
 
     @property
     def is_term_over(self) -> bool:

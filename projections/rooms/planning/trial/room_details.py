@@ -16,7 +16,7 @@ from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.preview_results import (
     RowsByIndex,
 )
-from projections.rooms.planning.term_bookings import Outcomes
+from projections.rooms.planning.term_bookings import ImportHistory, Outcomes
 from projections.rooms.planning.trial.dry_run import DryRun
 from projections.rooms.state.outcomes import CONFIRMED
 from projections.rooms.state.term import Term, TransactionKey
@@ -78,6 +78,17 @@ def count_crowded(dry_run: DryRun, term: Term) -> int:
         if (has_small_room or outcome.fit.headcount) and _rooms_too_small(dry_run, key, term):
             count += 1
     return count
+
+
+def count_crowded_rows(dry_run: DryRun, term: Term, rows: RowsByIndex, history: ImportHistory) -> int:
+    """Count the rows' bookings that have too few seats. The rows of a cross-listed class share one."""
+    crowded = {row.request.key for row in rows.values() if row.too_small or row.is_over_capacity}
+    # An unchanged row has no note if an earlier import knowingly kept its small room.
+    accepted = {(faculty_id, transaction_id) for faculty_id, transaction_id, _ in history.over_capacity}
+    for faculty_id, transaction_id in accepted.intersection(row.request.key for row in rows.values()):
+        if _rooms_too_small(dry_run, (faculty_id, request_id_of(transaction_id)), term):
+            crowded.add((faculty_id, transaction_id))
+    return len(crowded)
 
 
 def _unseated_people(dry_run: DryRun, key: TransactionKey, term: Term) -> dict[int, Times]:
