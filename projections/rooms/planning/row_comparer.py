@@ -345,7 +345,7 @@ class RowComparer:
                 if request := self._request_for_added_dates(row, booking):
                     return RowComparison(request, changes=changes)
                 return self.report_conflict(row, Conflict.RELEASED, [booking], changes)
-        elif self._overlapping_manual_bookings(row):
+        elif self._is_settled_by_hand(row, booking):
             if booking.outcome.seq in (self._context.history.open_denials or ()) and self._context.follows_steps:
                 self.settled_denials[row.index] = booking.request.key
             return self._compare_new_row(row)
@@ -362,6 +362,12 @@ class RowComparer:
         if not fields or (is_dismissed and not has_new_times):
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
+
+    def _is_settled_by_hand(self, row: ListRow, denial: TermBooking) -> bool:
+        bookings = self._overlapping_manual_bookings(row)
+        if denial.is_interrupted:  # an older booking did not stop the replacement, which must now be finished
+            return any(booking.outcome.seq > denial.outcome.seq for booking in bookings)
+        return bool(bookings)
 
     def _request_for_added_dates(self, row: ListRow, booking: TermBooking) -> ImportedRequest | None:
         """Return a request for the dates that a row adds to a booking which ended with its cancelled meetings."""
