@@ -6,7 +6,8 @@ so that the chain that moves the fewest existing allocations is found first.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
+from itertools import islice
 from typing import Final
 
 from projections.rooms.domain.catalog import positions_in
@@ -66,6 +67,7 @@ class _Chain:
         self._assignment = assignment
         self._unmoved_sections = unmoved_sections
         self._attempt_count = 0
+        self._examined_rooms: dict[Hashable, int] = {}
 
     def place(self, pending: Sequence[int], placed_sections: int, moves: int, displaced: int) -> bool:
         """Find rooms for all `pending` sections, or change nothing and return False.
@@ -77,7 +79,8 @@ class _Chain:
             return True
         assignment = self._assignment
         section, *other_sections = sorted(pending, key=lambda candidate: assignment.free_rooms(candidate).bit_count())
-        for moved_count, displaced_count, room in self._candidate_rooms(section, placed_sections, moves, displaced):
+        options = self._next_rooms_to_try(section, other_sections, placed_sections, moves, displaced)
+        for moved_count, displaced_count, room in options:
             if self._attempt_count >= ATTEMPTS_MAX:
                 break
             self._attempt_count += 1
@@ -93,17 +96,31 @@ class _Chain:
             assignment.rollback(savepoint)
         return False
 
-    def _candidate_rooms(
-        self, section: int, placed_sections: int, moves: int, displaced: int
+    def _next_rooms_to_try(
+        self, section: int, waiting: Sequence[int], placed_sections: int, moves: int, displaced: int
     ) -> list[tuple[int, int, int]]:
-        """Return (allocations moved, sections displaced, room) for each room within the limits, cheapest first."""
+        """Return (allocations moved, sections displaced, room) for each room within the limits, cheapest first.
+
+        An occupied room is returned only once for the same slots, limits and `waiting` sections.
+        """
         assignment = self._assignment
         free_rooms = assignment.free_rooms(section)
-        options = [(0, 0, room) for room in positions_in(free_rooms)][:FREE_ROOMS_TRIED]
-        for room in positions_in(assignment.problem.candidates[section] & ~free_rooms if displaced else 0):
+        options = [(0, 0, room) for room in islice(positions_in(free_rooms), FREE_ROOMS_TRIED)]
+        if not displaced:
+            return options
+        # Sections with the same slots displace the same occupants from a room. If ten classes of Monday at 8 could all
+        # take the hall, one search for its occupant's next room is enough. That ignores which rooms the path has
+        # vacated, and so may miss a chain, but repeating the search would use up ATTEMPTS_MAX.
+        subproblem = tuple(assignment.problem.slots[section]), moves, displaced, frozenset(waiting)
+        examined_rooms = self._examined_rooms.get(subproblem, 0)
+        for room in positions_in(assignment.problem.candidates[section] & ~free_rooms & ~examined_rooms):
             blockers = assignment.blockers(section, room)
+            if blockers & placed_sections:  # another path may still use the room
+                continue
+            examined_rooms |= 1 << room
             moved_count = (blockers & self._unmoved_sections).bit_count()
             displaced_count = blockers.bit_count()
-            if moved_count <= moves and displaced_count <= displaced and not blockers & placed_sections:
+            if moved_count <= moves and displaced_count <= displaced:
                 options.append((moved_count, displaced_count, room))
+        self._examined_rooms[subproblem] = examined_rooms
         return sorted(options)
