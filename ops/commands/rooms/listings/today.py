@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime
 from itertools import groupby
@@ -36,7 +37,7 @@ from projections.rooms.history.booking import Booking
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
 from projections.rooms.queries.overview import Overview, empty_overview, overview_of, terms_on
-from projections.rooms.queries.pending_decisions import CLOSED_ROOM
+from projections.rooms.queries.pending_decisions import CLOSED_ROOM, PendingSection
 
 COLUMNS: Final = (
     "kind", "section", "seats", "hours", "room", "room_seats", "larger_room", "first", "last", "faculty_id",
@@ -107,14 +108,15 @@ def today(
         rows = [{**dict.fromkeys((*COLUMNS, *further_columns)), **row} for row in (*rows, *request_rows)]
         print_rows(rows, (*COLUMNS, *further_columns), output)
     else:
+        limit = None if show_all else SHOWN
         for index, overview in enumerate(overviews):
             if index:
                 click.echo()
             _print_heading(overview, output, translate)
-            rows = list(_pending_decision_rows(history, overview, faculty_id, translate))
+            rows = list(_pending_decision_rows(history, overview, faculty_id, translate, limit))
             if overview is overviews[-1]:
                 rows += request_rows
-            _print_pending_decisions(rows, None if show_all else SHOWN, translate)
+            _print_pending_decisions(rows, limit, translate)
             if not overview.has_requests and not overview.is_closed:
                 click.echo("The term has no requests yet. Import them with: aulario import FILE")
 
@@ -152,39 +154,52 @@ def _read_overviews(
 
 
 def _pending_decision_rows(
-    history: RequestHistory, overview: Overview, faculty_id: int | None, translate: Translations
+    history: RequestHistory,
+    overview: Overview,
+    faculty_id: int | None,
+    translate: Translations,
+    limit: int | None = None,
 ) -> Iterator[Mapping[str, Any]]:
+    """Yield a row for each section and closed room. After `limit` sections of a kind, the rows have only that kind."""
     empty = dict.fromkeys(COLUMNS)
+    counts = Counter[str]()
     for section in overview.pending.sections:
-        if faculty_id in (None, section.faculty_id):
-            detail = section_problem_in_words(section, translate)
-            if section.room is not None:
-                from ops.services.bookings.swaps import find_swap_for_crowded  # slow to import
-
-                if swap := find_swap_for_crowded(history, overview, section):
-                    detail += f" {swap_in_words(swap.other.name, swap.room, translate)}"
-            yield (
-                empty
-                | _date_range_fields(section.when, overview.today)
-                | {
-                    "kind": section.kind,
-                    "section": section.name,
-                    "seats": section.fit.seats or None,
-                    "hours": hour_texts(section.fit.hours),
-                    "room": section.room and section.room.id,
-                    "room_seats": section.room and section.room.seats,
-                    "larger_room": section.larger and section.larger.id,
-                    "faculty_id": section.faculty_id,
-                    "transaction": section.transaction_id,
-                    "detail": detail,
-                }
-            )
+        if faculty_id not in (None, section.faculty_id):
+            continue
+        counts[section.kind] += 1
+        if limit is None or counts[section.kind] <= limit:
+            yield empty | _section_fields(history, overview, section, translate)
+        else:  # the table only counts this row, and the search for a swap is slow
+            yield {"kind": section.kind}
     for closure in overview.pending.closures:
         common_fields = (
             empty | _date_range_fields(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}
         )
         for room in closure.rooms:
             yield common_fields | {"kind": CLOSED_ROOM, "room": room}
+
+
+def _section_fields(
+    history: RequestHistory, overview: Overview, section: PendingSection, translate: Translations
+) -> dict[str, Any]:
+    detail = section_problem_in_words(section, translate)
+    if section.room is not None:
+        from ops.services.bookings.swaps import find_swap_for_crowded  # slow to import
+
+        if swap := find_swap_for_crowded(history, overview, section):
+            detail += f" {swap_in_words(swap.other.name, swap.room, translate)}"
+    return _date_range_fields(section.when, overview.today) | {
+        "kind": section.kind,
+        "section": section.name,
+        "seats": section.fit.seats or None,
+        "hours": hour_texts(section.fit.hours),
+        "room": section.room and section.room.id,
+        "room_seats": section.room and section.room.seats,
+        "larger_room": section.larger and section.larger.id,
+        "faculty_id": section.faculty_id,
+        "transaction": section.transaction_id,
+        "detail": detail,
+    }
 
 
 def _request_row(booking: Booking, translate: Translations) -> Mapping[str, Any]:

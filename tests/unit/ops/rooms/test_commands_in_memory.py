@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import shutil
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from ops.lab.scratch_directory import find_free_base_port
+from ops.services.bookings import swaps
 from projections.rooms.audit.checker import check_rooms
 from tests.laws.campus import opened_campus, run_command
 from tests.laws.timetable import read_timetable
@@ -90,3 +92,22 @@ def test_dropped_class_returns_although_another_import_followed(level, status):
         assert ("Biology 01" in run_command("today").stdout) == (status == 0)
         assert campus.history.directory.latest_imports == latest_imports, "the undo has stopped the later import"
         assert check_rooms(campus.driver.batches) == []
+
+
+@pytest.mark.parametrize(
+    ("options", "printed"),
+    [((), 5), (("--faculty", 2), 5), (("--all",), 8), (("-o", "json"), 8), (("-o", "csv"), 8)],
+)
+def test_today_searches_swaps_only_for_the_rows_that_it_prints(campus, options, printed):
+    for size in (40, 80):
+        lines = ["Faculty,Course,Students,Hours,Room"]
+        for hour, faculty in enumerate((1, 1, 2, 2, 2, 2, 2, 2), 8):
+            lines.append(f"{faculty},Art {hour},{size},Mo {hour}:00-{hour}:50,Medium")
+            lines.append(f"{faculty},Biology {hour},40,Mo {hour}:00-{hour}:50,Large")
+        Path("list.csv").write_text("\n".join(lines))
+        run_command("import", "list.csv", "--keep-rooms", "--yes")
+
+    with patch.object(swaps, "find_swaps", wraps=swaps.find_swaps) as searches:
+        output = run_command("today", *options).stdout
+    assert searches.call_count == output.count("Biology") == printed
+    assert ("and 3 more" in output) == (not options)
