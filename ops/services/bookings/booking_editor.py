@@ -360,7 +360,15 @@ class SelectedMeetings(NamedTuple):
         """Cancel the meetings. A booking that loses them all is kept, because a release could not be undone."""
         command = self._build_amendment(cancels=True)
         new = self.editor.requirements_after(command)
-        return self.editor.build_exact_amend_command(new) if new.is_cancelled else command
+        if new.is_cancelled:
+            return self.editor.build_exact_amend_command(new)
+        if self.scope.first is None:
+            # From the term's first day, the servers would drop the weekly hours, which a restoration needs.
+            scope = self.scope._replace(first=self.occurrence.day)
+            old = self.editor.booking.requirements
+            new = apply_amendment_or_cancel(old, command.amendments[0], scope, self.calendar)
+            return self.editor.build_exact_amend_command(new)
+        return command
 
     def move(self, destination: str) -> CorrectPlacements:
         return self._scoped_empty_correction()._replace(changes=(Change(*self.editor.key, self.room, destination),))

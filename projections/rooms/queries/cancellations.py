@@ -123,17 +123,20 @@ class CancelledMeetings:
 
 def _read_cancellations(booking: Booking, calendar: TermCalendar) -> _Record:
     old = booking.at(0).requirements
-    record = _Record()
-    # An undo returns to an earlier schedule, and so to its record. It must not count as a cancellation of its own.
-    records = {_schedule_key(old): record}
+    schedules = [_schedule_key(old)]
+    records = [_Record()]
     for seq in booking.revision_seqs:
         new = booking.at(seq).requirements
-        key = _schedule_key(new)
-        if key not in records:
-            records[key] = _record_change(record, old, new, calendar)
-        record = records[key]
+        schedule = _schedule_key(new)
+        # An undo returns to the previous schedule. It must not count as a cancellation of its own.
+        if len(schedules) > 1 and schedule == schedules[-2]:
+            schedules.pop()
+            records.pop()
+        elif schedule != schedules[-1]:
+            schedules.append(schedule)
+            records.append(_record_change(records[-1], old, new, calendar))
         old = new
-    return record
+    return records[-1]
 
 
 def _schedule_key(requirements: Requirements) -> Hashable:

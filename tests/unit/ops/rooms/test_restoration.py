@@ -77,6 +77,7 @@ def ended():
         (SERIES, "03-17 08"),
         (SERIES, "03-15 08"),
         (TWICE_A_DAY, "03-15 14"),
+        ({"hours": TWICE_A_DAY["hours"]}, "02-22 14"),
         (LISTED, "03-18 14"),
         (LISTED, "03-15 08"),
         ({"weeks": parse_week_ranges(["2", "4", "6"]), "skips_breaks": True}, "03-15 08"),
@@ -144,6 +145,16 @@ def test_undone_restoration_is_no_separate_cancellation(ended):
     ended.undo()
     restore(ended, "03-15 08")
     assert coming(ended) == ["03-15 A1", "03-29 A1", "04-05 A1"]
+
+
+def test_only_the_latest_cancellation_groups_a_meeting():
+    campus = booked(LISTED)
+    cancel(campus, "03-23 08")
+    cancel(campus, "03-18 14")
+    restore(campus, "03-18 14")
+    restore(campus, "03-23 08")
+    cancel(campus, "03-18 14")
+    assert not plan(campus, "03-18 14").separate
 
 
 def test_meetings_follow_the_class_to_new_hours_and_another_room(ended):

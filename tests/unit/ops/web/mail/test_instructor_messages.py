@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import date
 
 import pytest
 
+from ops.services.bookings.booking_editor import BookingEditor
+from ops.services.bookings.meetings import MeetingChoice
 from projections.rooms.commands import (
     Amendment,
     Change,
@@ -43,6 +46,18 @@ def mail_of(campus, config=NO_MAILBOX, people=None):
     by_address = {draft.address: draft for draft in drafts}
     assert len(by_address) == len(drafts)
     return by_address
+
+
+def test_restored_meetings_are_announced_in_one_message(campus):
+    campus.correct(amendments=(Amendment(1, "Calculus", cancels=True),), first="2026-10-12")
+    assert list(mail_of(campus)) == [EVA, TOM]
+    history = RequestHistory.of(campus.batches)
+    [booking] = history.bookings_with_id("Calculus")
+    editor = BookingEditor(booking.to_state(), CorrectPlacements("restore", TERM, OPERATOR, "a mistake"))
+    choice = MeetingChoice(booking.number, date(2026, 10, 12), 8 * 60, includes_later=True)
+    command = choice.restore_in(history, editor).command
+    campus.correct(amendments=command.amendments, changes=command.changes, exact=True)
+    assert "Now meets Monday 8:00–10:00, October 12 to" in mail_of(campus)[TOM].body
 
 
 def test_closed_room_gives_each_instructor_one_message(campus):
