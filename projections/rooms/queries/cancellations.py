@@ -30,7 +30,7 @@ class _Cancellation(NamedTuple):
     is_of_several: bool
 
 
-class _Record(NamedTuple):
+class _CancellationRecord(NamedTuple):
     """The cancellations in force, oldest first. `full_length` has the booking's range before any of them ended it."""
 
     cancellations: tuple[_Cancellation, ...] = ()
@@ -121,10 +121,10 @@ class CancelledMeetings:
         return next((each for each in reversed(self._cancellations) if each.days.overlaps(times)), None)
 
 
-def _read_cancellations(booking: Booking, calendar: TermCalendar) -> _Record:
+def _read_cancellations(booking: Booking, calendar: TermCalendar) -> _CancellationRecord:
     old = booking.at(0).requirements
     schedules = [_schedule_key(old)]
-    records = [_Record()]
+    records = [_CancellationRecord()]
     for seq in booking.revision_seqs:
         new = booking.at(seq).requirements
         schedule = _schedule_key(new)
@@ -143,9 +143,11 @@ def _schedule_key(requirements: Requirements) -> Hashable:
     return requirements.times, requirements.series, requirements.last
 
 
-def _record_change(record: _Record, old: Requirements, new: Requirements, calendar: TermCalendar) -> _Record:
+def _record_change(
+    record: _CancellationRecord, old: Requirements, new: Requirements, calendar: TermCalendar
+) -> _CancellationRecord:
     if not (old.hours and new.hours):
-        return _Record()
+        return _CancellationRecord()
     before = Series.of(old, calendar)
     after = Series.of(new, calendar)
     running_days = after.days - after.paused
@@ -158,11 +160,11 @@ def _record_change(record: _Record, old: Requirements, new: Requirements, calend
             each._replace(meetings=each.meetings - meetings, days=each.days - running_days)
             for each in record.cancellations
         )
-        return record._replace(cancellations=remaining) if old.last == new.last else _Record(remaining)
+        return record._replace(cancellations=remaining) if old.last == new.last else _CancellationRecord(remaining)
     dropped_days = before.days - after.days
     days = (dropped_days | after.paused) - before.paused - record.dropped_days
     cancellation = _Cancellation(before, lost, days, is_of_several=len(lost) > 1)
     cancellations = *record.cancellations, cancellation
     if not new.last or new.last == old.last:
         return record._replace(cancellations=cancellations)
-    return _Record(cancellations, record.full_length or old, record.dropped_days | dropped_days)
+    return _CancellationRecord(cancellations, record.full_length or old, record.dropped_days | dropped_days)

@@ -154,7 +154,9 @@ def build_routes(
                 request, BOOKING_PATH, _fill_default_times(values, calendar, limits) | {"id": str(uuid4())}
             )
         availability = map_builder.availability(term)
-        faculty_id = _selected_faculty(values, list(faculties), availability.catalog)
+        faculty_id, *other_faculty_ids = _possible_faculties(values, list(faculties), availability.catalog)
+        if not other_faculty_ids:
+            values["facultad"] = str(faculty_id)
         booking = BookingForm(values, faculty_id, availability, limits, translate)
         errors = {
             name: message
@@ -246,10 +248,12 @@ def _read_form_values(fields: FormData | QueryParams, draft: Mapping[str, str]) 
     return values | {"aulas": "\t".join(map(str, fields.getlist("aulas")))[:_ROOM_LIST_CHARS_MAX]}
 
 
-def _selected_faculty(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> int:
-    """Return the faculty whose free rooms the form lists: the chosen one, or else the first that may book the room."""
+def _possible_faculties(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> Sequence[int]:
+    """Return the faculty that the form names, or else those that may book the chosen room, or else all."""
+    if values["facultad"] in map(str, faculty_ids):
+        return [int(values["facultad"])]
     room = catalog.bits[catalog.ids.index(values["aula"])] if values["aula"] in catalog.ids else 0
-    return min(faculty_ids, key=lambda key: (str(key) != values["facultad"], bool(room & ~catalog.rooms_open_to(key))))
+    return [faculty_id for faculty_id in faculty_ids if not room & ~catalog.rooms_open_to(faculty_id)] or faculty_ids
 
 
 def _fill_default_times(values: dict[str, str], calendar: TermCalendar, limits: BookingLimits) -> dict[str, str]:

@@ -57,7 +57,7 @@ def test_restored_meetings_are_announced_in_one_message(campus):
     choice = MeetingChoice(booking.number, date(2026, 10, 12), 8 * 60, includes_later=True)
     command = choice.restore_in(history, editor).command
     campus.correct(amendments=command.amendments, changes=command.changes, exact=True)
-    assert "Now meets Monday 8:00–10:00, October 12 to" in mail_of(campus)[TOM].body
+    assert "Now meets Mon 8:00–10:00, October 12 to" in mail_of(campus)[TOM].body
 
 
 def test_closed_room_gives_each_instructor_one_message(campus):

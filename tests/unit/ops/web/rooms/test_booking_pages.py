@@ -162,7 +162,7 @@ def test_form_selects_the_faculty_for_which_the_room_is_kept(campus, tmp_path):
     site, form = Site(campus, tmp_path, faculties=2), f"{FORM}&fecha=2027-09-07"
     assert '<option value="2" selected>' in site.get(f"{form}&aula=K1")
     assert "50 seats · kept for Law" in site.text(f"{form}&aula=K1")
-    assert '<option value="1" selected>' in site.get(f"{form}&aula=J1")
+    assert " selected>" not in site.get(f"{form}&aula=J1")
     assert "K1 is reserved for Law." in site.text(f"{form}&aula=K1&facultad=1")
     assert "Every suitable room is reserved" in site.text(f"{form}&personas=50")
 
