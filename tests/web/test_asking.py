@@ -89,6 +89,7 @@ def test_free_hour_links_to_a_prefilled_request_form(browse):
     page.click(page.find(".day", "Viernes").link("Libre todo el día"))
     assert page.value("Horario") == "Vi 8:00–9:00"
     page.fill("Curso o evento", "Canto")
+    page.select("#facultad", "1")
     page.submit()
     assert "C01" in page.text(".given")
     page.goto("/aulas/semana?programa=Canto")
