@@ -1,5 +1,7 @@
 """Spreading an exam from the request form and from an import's preview. The classrooms have 48 and 120 seats."""
 
+import re
+
 import pytest
 
 from tests.web.client import Upload
@@ -42,7 +44,7 @@ def test_preview_offers_to_spread_an_exam_without_a_room(site, browse, term):
     page.goto(f"/pedir/lista?periodo={term}")
     page.upload("#archivo", Upload("timetable.csv", page.get(f"/aulas/semana.csv?periodo={term}").content))
     page.submit()
-    assert all(count in page.text("main") for count in ("0 new", "1 unchanged", "0 unclear"))
+    assert "1 unchanged" in page.text("main") and not re.search(r"\d (new|unclear)", page.text("main"))
 
 
 def test_room_that_is_kept_over_capacity_is_the_only_room(site, browse, term):
