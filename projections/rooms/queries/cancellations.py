@@ -30,7 +30,7 @@ class _Cancellation(NamedTuple):
     is_of_several: bool
 
 
-class _Record(NamedTuple):
+class _CancellationRecord(NamedTuple):
     """The cancellations in force, oldest first. `full_length` has the booking's range before any of them ended it."""
 
     cancellations: tuple[_Cancellation, ...] = ()
@@ -121,28 +121,33 @@ class CancelledMeetings:
         return next((each for each in reversed(self._cancellations) if each.days.overlaps(times)), None)
 
 
-def _read_cancellations(booking: Booking, calendar: TermCalendar) -> _Record:
+def _read_cancellations(booking: Booking, calendar: TermCalendar) -> _CancellationRecord:
     old = booking.at(0).requirements
-    record = _Record()
-    # An undo returns to an earlier schedule, and so to its record. It must not count as a cancellation of its own.
-    records = {_schedule_key(old): record}
+    schedules = [_schedule_key(old)]
+    records = [_CancellationRecord()]
     for seq in booking.revision_seqs:
         new = booking.at(seq).requirements
-        key = _schedule_key(new)
-        if key not in records:
-            records[key] = _record_change(record, old, new, calendar)
-        record = records[key]
+        schedule = _schedule_key(new)
+        # An undo returns to the previous schedule. It must not count as a cancellation of its own.
+        if len(schedules) > 1 and schedule == schedules[-2]:
+            schedules.pop()
+            records.pop()
+        elif schedule != schedules[-1]:
+            schedules.append(schedule)
+            records.append(_record_change(records[-1], old, new, calendar))
         old = new
-    return record
+    return records[-1]
 
 
 def _schedule_key(requirements: Requirements) -> Hashable:
     return requirements.times, requirements.series, requirements.last
 
 
-def _record_change(record: _Record, old: Requirements, new: Requirements, calendar: TermCalendar) -> _Record:
+def _record_change(
+    record: _CancellationRecord, old: Requirements, new: Requirements, calendar: TermCalendar
+) -> _CancellationRecord:
     if not (old.hours and new.hours):
-        return _Record()
+        return _CancellationRecord()
     before = Series.of(old, calendar)
     after = Series.of(new, calendar)
     running_days = after.days - after.paused
@@ -155,11 +160,11 @@ def _record_change(record: _Record, old: Requirements, new: Requirements, calend
             each._replace(meetings=each.meetings - meetings, days=each.days - running_days)
             for each in record.cancellations
         )
-        return record._replace(cancellations=remaining) if old.last == new.last else _Record(remaining)
+        return record._replace(cancellations=remaining) if old.last == new.last else _CancellationRecord(remaining)
     dropped_days = before.days - after.days
     days = (dropped_days | after.paused) - before.paused - record.dropped_days
     cancellation = _Cancellation(before, lost, days, is_of_several=len(lost) > 1)
     cancellations = *record.cancellations, cancellation
     if not new.last or new.last == old.last:
         return record._replace(cancellations=cancellations)
-    return _Record(cancellations, record.full_length or old, record.dropped_days | dropped_days)
+    return _CancellationRecord(cancellations, record.full_length or old, record.dropped_days | dropped_days)
