@@ -39,7 +39,6 @@ from ops.web.rooms.pages.uploads.import_columns import REQUEST_FILES
 from ops.web.rooms.pages.uploads.import_values import build_column_form, without_faculty_choices
 from ops.web.rooms.pages.uploads.missing_sections import split_by_listed_course
 from projections.rooms.commands import CANCELED, DetailedReason
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.queries.requests import RequestQuery
@@ -273,7 +272,8 @@ class ImportView:
         )
 
     def _describe_request(self, request: ImportedRequest) -> str:
-        requirements, translate = request.fit or ANY, self._translate
+        requirements = request.requirements
+        translate = self._translate
         if not requirements.hours:
             return request_in_words(translate, request.classrooms, request.labs, request.fit) if request.line else ""
         parts = [requested_times_in_words(requirements.times, self._report.calendar, translate), *requirements.needs]
@@ -285,7 +285,7 @@ class ImportView:
 
     def _unmet_room_preference(self, result: RowResult) -> str | None:
         """Return the preferred rooms if a row got none of them, "" if it got one, and None if it prefers no room."""
-        wishes = (result.request.fit or ANY).wishes if result.request and result.rooms else ()
+        wishes = result.request.requirements.wishes if result.request and result.rooms else ()
         preferred_rooms = [room for room in wishes if room in self._rooms]
         if not preferred_rooms:
             return None

@@ -397,7 +397,7 @@ def _read_options(options: ImportOptions, fields: FormData, person: SignedInUser
     choice = fields.get("cambios")
     if _has_boxes(fields):
         options = options._replace(releases_missing="liberar" in fields)
-        if not choice and ("agregar" in fields) != (options.replaces is False):
+        if not choice and ("agregar" in fields) != (not options.changes_bookings):
             choice = "agregar" if "agregar" in fields else "aplicar"
     if _has_boxes(fields, "conflictos", "faltantes"):
         releases = fields["faltantes"] == "liberar" if "faltantes" in fields else options.releases_missing
