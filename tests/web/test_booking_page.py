@@ -208,6 +208,20 @@ def test_released_class_is_booked_again_and_stays_in_its_list(site, browse, term
     assert "import a list that has its row" in page.text("#rebooking")
 
 
+def test_class_booked_again_follows_a_row_that_had_changed_before(browse, term, import_list):
+    import_list(LISTED_CLASS, "--whole-term")
+    changed = LISTED_CLASS.replace("10-12", "14-16")
+    import_list(changed)
+    page = open_listed_class(browse, term)
+    release(page)
+    page.click("Book again")
+    page.submit()
+    assert "1 unchanged" in import_list(changed)
+    import_list(LISTED_CLASS.replace("10-12", "16-18"))
+    page.reload()
+    assert "16:00–18:00" in meetings(page)[0]
+
+
 @pytest.mark.parametrize("is_final", [False, True])
 def test_cancelled_event_is_booked_again_with_its_rooms_and_contact(browse, term, is_final):
     query = f"periodo={term}&facultad=2&titulo=Exam&fecha=2026-10-20&desde=14:00&personas=120&repetir=semanal"

@@ -192,7 +192,9 @@ def _origin_of_unbooked_row(history: RequestHistory, denial: Booking, section: t
             continue
         if booking.reported_state == CONFIRMED or _release_or_dismissal_reason(booking) in _IMPORT_REASONS:
             return None
-        origin = own._replace(room_counts=own.room_counts or booking.listed_room_counts)
+        # With the row's first values, the changes of later imports would count as changes made by hand.
+        latest = booking.origin or own
+        origin = latest._replace(replaces=own.replaces, room_counts=own.room_counts or booking.listed_room_counts)
         attempts.add(booking.answered_seq)
     return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 
