@@ -59,6 +59,11 @@ def test_week_shows_only_approved_requests_of_the_lecturer_with_the_name_of_the_
         assert "A-21" in card
         assert "example.edu" not in page.response.text
         assert calendar_rooms(page, "2026-08-28") == ["A-21"]
+    for query in ("suelo", "geo 210 a"):
+        results = public_page(site, "/buscar", q=query).text("#classes")
+        assert results.count("A-21") == 1
+        assert "A-22" not in results and "A-23" not in results
+    assert "A-24" not in public_page(site, "/buscar", q="suelo").text("#classes")
     assert "A-22" not in site.browse("/aulas/semana?grupo=GEO 210 A").text("#schedule")
     assert not public_page(site, "/semana", grupo="GEO 210 B").count(".entry.is-single")
 

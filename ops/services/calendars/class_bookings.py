@@ -20,14 +20,14 @@ def section_booking_numbers(history: RequestHistory, term: str, section: str) ->
     courses = {course for booking in classes for course in _course_names(booking)}
     # Another section's booking is named after that section, so it does not match the bare name of the course.
     exams = filter(is_short_booking, _bookings_named(history, term, courses))
-    return {booking.number for booking in (*own, *exams)} | _make_up_numbers(history, classes)
+    return {booking.number for booking in (*own, *exams)} | make_up_numbers(history, classes)
 
 
 def course_booking_numbers(history: RequestHistory, term: str, course: str) -> set[int]:
     """Return the bookings of all sections of a course, and their make-up classes."""
     numbers = program_requests(history, term, course)
     classes = filter(_is_in_timetable, map(history.booking_by_number, numbers))
-    return numbers | _make_up_numbers(history, classes)
+    return numbers | make_up_numbers(history, classes)
 
 
 def is_short_booking(booking: Booking) -> bool:
@@ -58,7 +58,8 @@ def _course_names(booking: Booking) -> set[str]:
     return program_names(booking.program, booking.requirements) - _section_names(booking)
 
 
-def _make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[int]:
+def make_up_numbers(history: RequestHistory, classes: Iterable[Booking]) -> set[int]:
+    """Return the approved requests that the instructors of these classes made under a class's name."""
     numbers = set[int]()
     for booking in classes:
         for account in booking.requirements.instructors:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
 from typing import Final, NamedTuple
 
+from ops.services.calendars.class_bookings import make_up_numbers
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.meeting_times import time_range_in_words
 from ops.text.room_ranges import abbreviate_room_ids
@@ -66,7 +67,11 @@ def find_classes(history: RequestHistory, context: ScheduleContext, text: str) -
     bookings = []
     for term in _searched_terms(history, context):
         matches = history.search(is_match, term, (CONFIRMED, CLOSED, HELD, DENIED, RELEASED))
-        bookings += _visible_bookings(history, term, list(matches), audience)
+        visible = _visible_bookings(history, term, list(matches), audience)
+        # A make-up class has only the name of its class, so a search for the title would miss it.
+        numbers = make_up_numbers(history, visible) - {booking.number for booking in visible}
+        make_ups = [history.booking_by_number(number) for number in sorted(numbers)]
+        bookings += visible + _visible_bookings(history, term, make_ups, audience)
     bookings.sort(key=relevance)
     classes = []
     for booking in bookings[:CLASSES_MAX]:
