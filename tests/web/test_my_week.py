@@ -154,6 +154,15 @@ def test_an_instructor_cancels_one_meeting_and_is_offered_a_replacement(site, co
     assert "Monday, August 31" in lecturer.text("#next")
 
 
+@pytest.mark.parametrize(("hours", "expected"), [("We Th Fr 6-7", "2026-08-31"), ("Mo We Th Fr 6-7", "2026-09-01")])
+def test_proposed_replacement_avoids_the_other_meetings_of_the_class(site, course, lecturer, hours, expected):
+    import_row(site, f"{course.name},{hours},{course.room},{course.account}")
+    open_next_meeting(lecturer)
+    lecturer.click("Cancel this meeting")
+    lecturer.click("Ask for a replacement")
+    assert lecturer.value("Date") == expected
+
+
 def test_a_cancelled_meeting_survives_later_imports_and_a_colleagues_departure_stays_private(site, course, lecturer):
     open_next_meeting(lecturer)
     lecturer.click("Cancel this meeting")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from calendar import FRIDAY
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import date, timedelta
 from typing import Final
 from uuid import uuid4
 
@@ -145,15 +145,23 @@ def build_routes(follower: LogFollower, sender: CommandSender) -> Sequence[PageR
     ]
 
 
-def _replacement_form_url(booking: Booking, cancelled: Occurrence) -> str:
-    """Return the URL of the request form for a meeting like a cancelled one. It proposes the next working day."""
-    day = max(cancelled.day, today())
-    day += timedelta(1 if day.weekday() < FRIDAY else 7 - day.weekday())
+def _replacement_day(booking: PersonalBooking, cancelled: Occurrence) -> date:
+    """Return the next working day, preferably one on which the class does not already meet at that time."""
+    start = max(cancelled.day, today())
+    week = [start + timedelta(days) for days in range(1, 8)]
+    working_days = [day for day in week if day.weekday() <= FRIDAY]
+    meetings = booking.own_meetings()
+    busy_days = {meeting.day for meeting in meetings if meeting.start < cancelled.end and cancelled.start < meeting.end}
+    return next((day for day in working_days if day not in busy_days), working_days[0])
+
+
+def _replacement_form_url(booking: PersonalBooking, cancelled: Occurrence) -> str:
+    """Return the URL of the request form for a meeting like a cancelled one."""
     values = {
         "titulo": booking.name,
         "periodo": booking.term.name,
         "facultad": str(booking.faculty_id),
-        "fecha": str(day),
+        "fecha": str(_replacement_day(booking, cancelled)),
         "desde": format_time_input(cancelled.start),
         "hasta": format_time_input(cancelled.end),
         "personas": str(booking.requirements.seats or ""),
