@@ -32,12 +32,14 @@ def section_name(program: str, requirements: Requirements | None) -> str:
 
 
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
-    """Say how many of the list's sections get a room, and how many changes are refused, and how many lack seats."""
+    """Say how many of the list's sections get a room, stay cancelled, cannot be changed, or lack seats."""
     total = len(preview.rows)
     refused_count = sum(row.is_refused and row.has_room for row in preview.rows)
     sentences = []
     if preview.assigned_count < total:
         sentences.append(translate("plan.assigned", count=preview.assigned_count, total=total))
+    if cancelled_count := sum(row.is_released for row in preview.rows):
+        sentences.append(translate("plan.stay_cancelled", count=cancelled_count))
     if refused_count:
         sentences.append(translate("plan.refused_changes", count=refused_count))
     if not sentences:

@@ -214,6 +214,7 @@ def test_class_booked_again_follows_a_row_that_had_changed_before(browse, term, 
     import_list(changed)
     page = open_listed_class(browse, term)
     release(page)
+    assert "One section stays cancelled." in import_list(changed)
     page.click("Book again")
     page.submit()
     assert "1 unchanged" in import_list(changed)
