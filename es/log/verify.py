@@ -223,9 +223,9 @@ def _verify_batches(
         for batch in log.batches(start_seq):
             if problem := _find_batch_problem(batch, first=batches == 0):
                 raise log_damaged_error(path, problem)
-            batches = batches + 1
-            events = events + len(batch.entries)
-            batch_bytes = batch_bytes + len(batch.data)
+            batches += 1
+            events += len(batch.entries)
+            batch_bytes += len(batch.data)
             head = head_of(batch)
             verified_seq = batch.last_seq
             if batches % PROGRESS_BATCHES == 0:

@@ -68,7 +68,7 @@ class Campus(Driver):
         ({"counts": (0, 1)}, "A1", "labs_first", "labs come before"),
         ({"counts": (3, 0)}, "B1", "one_building", "A ranked first"),
         ({"counts": (2, 0)}, "A1+2", "overlaps", "shares space"),
-        ({"counts": (5, 0)}, "A1", "not_enough", "denied"),
+        ({"counts": (5, 0)}, "A1", "not_enough", "got no room"),
         ({"planned": "A3"}, "A1", "named_by_person", "A3 was chosen by Olga"),
         ({"planned": "A3", "listed": "A3", "seats": 40}, "A1", "too_small named_by_list", "“fall”, imported by Olga"),
         ({"planned": "A2", "listed": ""}, "A1", "plan", "chose A2"),
