@@ -57,7 +57,7 @@ def test_ticked_row_stays_ticked_when_an_earlier_row_is_skipped(browse):
     page.select("#valor-1-2", "omitir la fila")
     page.click(UPDATE)
     send(page, "Reservar aula para 2 grupos")
-    assert "50 estudiantes, 40 puestos" in browse("/hoy").text("#over_capacity")
+    assert "50 estudiantes, 40 puestos" in browse("/hoy?ver=accepted_over_capacity").text("#accepted_over_capacity")
 
 
 @pytest.mark.parametrize("control", ["button.main", "#update", 'main a[href*="/columnas"]'])
