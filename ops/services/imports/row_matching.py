@@ -49,6 +49,13 @@ class RowMatches(NamedTuple):
     ambiguous: frozenset[str]
 
 
+class HoursMatch(NamedTuple):
+    """A request with a row's hours. `key` is the row's name and the request's number, which a class's members share."""
+
+    key: tuple[str, int]
+    has_same_dates: bool
+
+
 class TermRequests:
     """A term's requests by section name. With `today`, their sections are described from that day on."""
 
@@ -103,19 +110,19 @@ class TermRequests:
         except InvalidDates:  # such a row was never requested
             return row
 
-    def is_split(self, row: ImportedRequest) -> bool:
-        """Return whether a row's meetings were requested separately, as with `--apart`."""
-        row = self.with_stored_dates(row)
-        requirements = row.requirements
-        hours = {
-            candidate.original.hours
-            for candidate in self._candidate_requests(row)
-            if _is_same_activity(requirements, candidate.original)
-            and hours_overlap(requirements.times, candidate.original.times)
-        }
-        return len(hours) > 1 and not any(
-            _has_same_times(row, candidate) for candidate in self._candidate_requests(row)
-        )
+    def match_by_hours(self, rows: Sequence[ImportedRequest]) -> dict[str, HoursMatch]:
+        """Match rows, and keep only the current requests that have a row's hours or were last imported with them."""
+        requests = self.match_rows(rows).requests
+        matches = {}
+        for row in map(self.with_stored_dates, rows):
+            request = requests.get(row.transaction_id)
+            if request is None or not self._is_current(row, request):
+                continue
+            imported = request.origin.times if request.origin else request.original
+            if row.requirements.hours in (imported.hours, request.current.hours):
+                key = _section_name_key(row), request.number
+                matches[row.transaction_id] = HoursMatch(key, _have_same_requested_times(row.requirements, imported))
+        return matches
 
     def match_rows(self, rows: Sequence[ImportedRequest]) -> RowMatches:
         """Give each row the most similar request of its section that no other row of that name has.
@@ -164,6 +171,13 @@ class TermRequests:
         for test in (_was_imported_from_row, _has_same_values, _has_same_times, _overlaps):
             assign_matches(test, confirmed=False)
         return RowMatches(matched, frozenset(ambiguous))
+
+    def _is_current(self, row: ImportedRequest, request: TermRequest) -> bool:
+        """Return whether a row's request is confirmed, or is a denial that no later booking has settled."""
+        if request.result != DENIED:
+            return request.section is not None
+        later = [each for each in self._candidate_requests(row) if each.number > request.number]
+        return not any(each.section and _overlaps(row, each) for each in later)
 
     def _find_holder(self, row: ImportedRequest, candidates: Sequence[TermRequest]) -> TermRequest | None:
         """Return the request that has a row's meetings among others, with only those meetings placed.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from ops.lists.files.diagnostics import Diagnostic, InvalidImportFile
 from ops.lists.files.tables import DecodedFile, SourceRow, read_candidate_tables
@@ -16,6 +16,7 @@ from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequest, TermRequests
+from ops.services.imports.separate_lines import RowWithLines, divide_like_bookings
 from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.formatting import printable_text
 from ops.text.meeting_times import hours_in_words
@@ -66,17 +67,17 @@ def copy_file_with_rooms(
     `describe` translates an import note.
     """
     source = read_candidate_tables(data)
-    imported = _parse_as_imported(source, requests, faculties, options)
+    imported, rows = _parse_as_imported(source, requests, faculties, options)
     results = dict(_skipped_rows(imported, describe))
-    matches = requests.match_rows(imported.requests)
-    for row in imported.requests:
+    matches = requests.match_rows([row for row, _ in rows])
+    for row, lines in rows:
         if row.transaction_id in matches.ambiguous:
             result = "", translate("copy.ambiguous")
         else:
             result = _row_rooms_and_note(
                 requests.with_stored_dates(row), matches.requests.get(row.transaction_id), requests, translate
             )
-        results.update(dict.fromkeys(imported.source_rows[row.transaction_id], result))
+        results.update(dict.fromkeys(lines, result))
     text = printable_text if imported.sheets else _escape_csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
     words = SECTIONS if imported.has_hours else REQUEST_COLUMNS
@@ -89,21 +90,22 @@ def copy_file_with_rooms(
 
 def _parse_as_imported(
     source: DecodedFile, requests: TermRequests, faculties: Mapping[int, str], options: ReadOptions
-) -> RequestImport:
+) -> tuple[RequestImport, list[RowWithLines]]:
     """Read a file as it was imported, inferring the faculty and `apart` from the term's requests."""
     options = options._replace(first_day=options.first_day if requests.calendar is None else None)
 
-    def read(**changes: Any) -> RequestImport:
-        return requests.reader.read(source, faculties, options._replace(**changes), cross_listing=False)
+    def read(faculty_id: int | None, *, apart: bool = options.apart) -> RequestImport:
+        changed = options._replace(faculty_id=faculty_id, apart=apart)
+        return requests.reader.read(source, faculties, changed, cross_listing=False)
 
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
     if faculty_id == ANY_FACULTY and requests.has_names_across_faculties:
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
-            if not (with_faculties := read(faculty_id=None)).unknown_faculties and with_faculties.requests:
-                is_split = any(map(requests.is_split, with_faculties.requests))
-                return read(faculty_id=None, apart=True) if is_split else with_faculties
-    imported = read(faculty_id=faculty_id)
-    return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, imported.requests)) else imported
+            imported = read(None)
+            if imported.requests and not imported.unknown_faculties:
+                return imported, divide_like_bookings(imported, lambda: read(None, apart=True), requests)
+    imported = read(faculty_id)
+    return imported, divide_like_bookings(imported, lambda: read(faculty_id, apart=True), requests)
 
 
 def _escape_csv_text(text: str) -> str:

@@ -53,8 +53,3 @@ def _(case):
     rows = [row for row in case.rows if times_of_row(line) <= times_of_row(row)]
     cancelled = {each.time for each in case.story.cancelled if each.section == case.section}
     return any(case.change.wanted_times([row]) <= cancelled for row in rows)
-
-
-@known_fault("into", "--into may combine overlapping rows that were imported with --apart")
-def _(case):
-    return "--apart" in case.options and case.has_parallel_rows

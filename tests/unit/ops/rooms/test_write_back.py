@@ -119,6 +119,34 @@ def test_separately_requested_rows_and_parallel_classes_get_their_own_rooms():
     assert [room for room, _ in results(campus, text)] == ["A-1", "A-2", "A-1", "A-2", ""]
 
 
+def test_each_section_is_read_apart_or_combined_like_its_bookings():
+    campus = Campus(40, 50)
+    campus.book("Other", "WE 08:00-10:00")
+    algebra = "Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,We 8:00-10:00\n"
+    ethics = "Ethics,01,10,Tu 8:00-9:00\nEthics,01,10,Th 8:00-9:00\n"
+    imported(campus, HEADER + algebra, apart=True)
+    imported(campus, HEADER + ethics)
+    assert results(campus, HEADER + algebra + ethics) == [("A-1", ""), ("A-2", ""), ("A-1", ""), ("A-1", "")]
+
+
+def test_section_that_got_rooms_only_apart_does_not_show_its_earlier_denial():
+    campus = Campus(40)
+    campus.book("Other", "WE 08:00-10:00")
+    text = HEADER + "Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,We 8:00-10:00\n"
+    imported(campus, text)
+    assert results(campus, text) == [("", "no suitable room was free")] * 2
+    imported(campus, text, apart=True)
+    assert results(campus, text) == [("A-1", ""), ("", "no suitable room was free")]
+
+
+@pytest.mark.parametrize("hours", ["Mo 8:00-10:00", "Mo We 8:00-10:00", "We 10:00-9:00"])
+def test_line_imported_apart_shows_its_room_beside_a_denied_or_invalid_line(hours):
+    campus = Campus(40)
+    text = f"{HEADER}Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,{hours}\n"
+    imported(campus, text, apart=True)
+    assert [room for room, _ in results(campus, text)] == ["A-1", ""]
+
+
 def test_a_denied_exam_does_not_show_the_room_of_its_classes():
     campus = Campus(40)
     imported(campus, HEADER + ALGEBRA)
