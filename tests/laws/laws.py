@@ -296,7 +296,8 @@ def lists_are_complete(change):
                 if lost := (before & after) - between:
                     yield Violation(f"{section} lost meetings while its import was interrupted", section, lost)
         for section in sorted(change.story.missing_from(listed)) if "--release-missing" in listed.options else ():
-            if change.coming(change.after, section):
+            faculties = listed.covered_faculties(section)  # another faculty may have a section of this name
+            if any(change.story.faculty_of(each) in faculties for each in change.coming(change.after, section)):
                 yield Violation(f"{section} has left the list, but still meets", section)
 
 

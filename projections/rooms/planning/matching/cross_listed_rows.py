@@ -21,9 +21,9 @@ def merge_cross_listed_rows(rows: Sequence[ListRow], booking: TermBooking) -> Li
     lead, old = rows[0], booking.origin
     members = dict(zip(booking.names, old.members, strict=False))
     for row in rows if members else ():
-        if row.request.has_stated_field("seats"):
-            own_members = row.origin.members or ((row.request.faculty_id, row.origin.seats),)
-            members.update(zip(row.names, own_members, strict=False))
+        own_members = row.origin.members or ((row.request.faculty_id, row.origin.seats),)
+        for name, (faculty_id, seats) in zip(row.names, own_members, strict=False):
+            members[name] = faculty_id, seats if row.request.has_stated_field("seats") else members[name][1]
     enrollments = [seats for _, seats in members.values()]
     if members and old.seats >= sum(seats for _, seats in old.members):
         seats = min(sum(enrollments), SEATS_MAX)

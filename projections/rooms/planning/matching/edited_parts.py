@@ -20,7 +20,7 @@ from projections.rooms.planning.matching.meeting_edits import (
     meetings_after,
     meetings_overlap,
 )
-from projections.rooms.planning.matching.regrouping import sections_of
+from projections.rooms.planning.matching.regrouping import Section, sections_of
 from projections.rooms.planning.matching.unstated_fields import is_exam
 from projections.rooms.planning.term_bookings import TermBooking
 
@@ -47,7 +47,8 @@ class EditedParts:
             if comparison.booking is not None and comparison.same_as is None:
                 self._add(comparison.booking, row)
             elif comparison.conflict and row.booking is not None:
-                self._add(row.booking, None)
+                # The refused row may have a new faculty or name, which its section's other rows share.
+                self._add(row.booking, None, sections_of(row))
 
     def find_past_holder(self, row: ListRow) -> TermBooking | None:
         """Return the booking in which all meetings of a new row took place, before that booking got other times."""
@@ -62,9 +63,13 @@ class EditedParts:
 
     def find_overlapped(self, row: ListRow) -> TermBooking | None:
         """Return a booking with a meeting that was moved by hand, and that one of a row's new meetings overlaps."""
-        for booking, own_row in self._other_parts(row).items():
+        parts = self._other_parts(row)
+        if not parts:
+            return None
+        new_meetings = self._added_meetings(row)
+        for booking, own_row in parts.items():
             # `MovedMeetingMatcher` lets a row share a single moved meeting that it states exactly.
-            added = self._added_meetings(row).difference(map(occurrence_of, booking.outcome.fit.dates))
+            added = new_meetings.difference(map(occurrence_of, booking.outcome.fit.dates))
             if not added:
                 continue
             listed = listed_meetings((own_row or booking).origin.times, self._calendar, self._since)
@@ -76,9 +81,9 @@ class EditedParts:
                 return booking
         return None
 
-    def _add(self, booking: TermBooking, row: ListRow | None) -> None:
+    def _add(self, booking: TermBooking, row: ListRow | None, new_sections: Sequence[Section] = ()) -> None:
         if booking.is_active and booking.has_origin and booking.outcome.now is not None:
-            for section in sections_of(booking):
+            for section in (*sections_of(booking), *new_sections):
                 self._parts[section, room_kind(booking), is_exam(booking.origin)][booking] = row
 
     def _other_parts(self, row: ListRow) -> dict[TermBooking, ListRow | None]:

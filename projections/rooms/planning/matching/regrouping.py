@@ -134,10 +134,11 @@ class Regrouping:
     def _transferred_sections(self, booking: TermBooking, position: int, rows: Iterable[ListRow]) -> Iterator[Section]:
         """Yield the sections of these rows that have one of a booking's names, in another faculty."""
         name = booking.names[position]
+        meetings = _meetings(booking) | Times.of(booking.outcome.fit.times)  # the row may follow a change by hand
         for row in rows:
             # Two faculties can each have a `Statistics 01`, so the name of a class is not enough.
             is_other = row.names[0] == booking.names[0] and self._ids.are_different_sections(row, booking)
-            if position > 0 or (_meetings(row).overlaps(_meetings(booking)) and not is_other):
+            if position > 0 or (_meetings(row).overlaps(meetings) and not is_other):
                 yield self._sections[row][row.names.index(name)]
 
     def _stable_ids(self, row: ListRow) -> list[tuple[Section, str]]:
