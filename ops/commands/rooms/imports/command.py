@@ -77,9 +77,10 @@ def import_file(
 
     The command previews the results and asks for confirmation. An unchanged row is never booked twice. If the
     rows have hours, each section gets one room for all its hours. If such a row has changed since it was sent, only its
-    changed values are applied, which never costs the section its room. Bookings and corrections made by hand stay,
-    unless you pass --replace. Sections that have left the list are reported. Dates in the file, such as those of exams,
-    need a term with dates or --from.
+    changed values are applied. This can move the section to another room. With --release-missing, a booking may be
+    released before it is replaced, and another request can then take its room. Bookings and corrections made by hand
+    stay, unless you pass --replace. Sections that have left the list are reported. Dates in the file, such as those of
+    exams, need a term with dates or --from.
 
     The rooms of sections with hours are planned together. Every section that would get a room in file order gets one,
     and the plan adds as many others as it can. --move needs an operator's key; the preview shows every move.
@@ -95,7 +96,7 @@ def import_file(
 
     \b
     Examples:
-      aulario import requests.xlsx --term 2026-1
+      aulario import requests.xlsx --term 2027-1
       aulario import courses.csv --faculty 1 --yes
       aulario import courses.csv --faculty 1 --dry-run -o json
       aulario import courses.csv --column "Size=seats" --value "Type:Workshop=lab"
