@@ -69,6 +69,6 @@ def test_example_server_reads_the_timing_variables(tmp_path: Path) -> None:
     assert "AULARIO_TIMING_GRACE_MS: timing.lease_ms: must be < grace_ms" in server.stderr
 
 
-def test_page_shows_the_example_server_unchanged() -> None:
-    [listing] = re.findall(r"^```python\n(import os\n.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
-    assert (PROGRAMS / "lockers_server.py").read_text(encoding="utf-8").endswith(listing)
+def test_page_shows_the_example_front_end_unchanged() -> None:
+    [listing] = re.findall(r"^```python\n(class .*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
+    assert listing in (PROGRAMS / "lockers_server.py").read_text(encoding="utf-8")
