@@ -15,8 +15,7 @@ ASK_FIRST = ("aulario term open", "aulario import")
 def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
     page = (REPOSITORY / "docs/use/registrar.md").read_text(encoding="utf-8")
     reader = Reader(tmp_path / "home")
-    reader.environ["AULARIO_TERM"] = "2027-1"  # a reader's new cluster need not have the guide's term
-    reader.environ["AULARIO_NOW"] = "2026-07-27"
+    reader.environ.pop("AULARIO_NOW", None)  # the examples must work on the real date
     for example in (REPOSITORY / "docs/examples").glob("*.csv"):
         shutil.copy(example, reader.home)
     outputs = {}
