@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from itertools import count, pairwise
+from itertools import count
 from pathlib import Path
 from threading import Event
 from typing import NamedTuple
@@ -23,18 +23,14 @@ SERVERS = ("a", "b")
 COORDINATOR, TOKEN, IMPORT_TOKEN = "Coordinator", "events", "sis"
 IMPORT_ROWS = 1_000
 CALLS_AT_ONCE = 8
-
-
-class Call(NamedTuple):
-    started_s: float
-    ended_s: float
+CALL_EVERY_S = 1.0
 
 
 class Traffic:
     """Call a function at a fixed rate, without waiting for earlier calls, as independent users do."""
 
     def __init__(self, function: Callable[[], None], interval_s: float) -> None:
-        self.calls: list[Call] = []
+        self._start_times_s: list[float] = []  # of the calls that succeeded
         self._function, self._interval_s = function, interval_s
         self._is_stopping = Event()
         self._pool = ThreadPoolExecutor(1 + CALLS_AT_ONCE)
@@ -47,7 +43,7 @@ class Traffic:
         def has_new_calls() -> bool:
             if self._scheduler.done():
                 self._scheduler.result()
-            return sum(call.started_s > now_s for call in self.calls) >= 3
+            return sum(started_s > now_s for started_s in self._start_times_s) >= 3
 
         wait_for(has_new_calls, f"results of {self._function.__name__}")
 
@@ -55,14 +51,6 @@ class Traffic:
         self._is_stopping.set()
         self._pool.shutdown()
         self._scheduler.result()
-
-    @property
-    def longest_pause_s(self) -> float:
-        return max(later - earlier for earlier, later in pairwise(sorted(call.ended_s for call in self.calls)))
-
-    @property
-    def slowest_call_s(self) -> float:
-        return max(call.ended_s - call.started_s for call in self.calls)
 
     def _schedule(self) -> None:
         running: list[Future[None]] = []
@@ -78,13 +66,12 @@ class Traffic:
     def _call(self) -> None:
         started_s = time.monotonic()
         self._function()
-        self.calls.append(Call(started_s, time.monotonic()))
+        self._start_times_s.append(started_s)
 
 
 class Outage(NamedTuple):
-    """The traffic while a machine was lost, by kind of user, and how often the import's client sent its list again."""
+    """How often the import's client sent its list again while a machine was lost."""
 
-    traffic: dict[str, Traffic]
     import_retries: int
 
 
@@ -138,10 +125,10 @@ class Campus:
         for row, section in zip(rows, result["sections"], strict=True):
             self.confirmed[row["program"]] = section["rooms"][0], IMPORT_TOKEN
 
-    def lose(self, machine: str, call_interval_s: float = 1.0) -> Outage:
+    def lose(self, machine: str) -> Outage:
         """Destroy a machine and its directory in the middle of an import, and wait until everyone is served again."""
         faculty_id, importer = next(self._import_faculties), self.proxies.client()
-        with self._traffic(call_interval_s) as traffic, ThreadPoolExecutor(1) as pool:
+        with self._traffic(), ThreadPoolExecutor(1) as pool:
             running_import = pool.submit(self.import_list, importer, faculty_id, IMPORT_ROWS)
             wait_for(lambda: running_import.done() or self._has_requests(faculty_id), "the import's first rows")
             self.machines.unplug(machine)
@@ -150,7 +137,7 @@ class Campus:
                 self.proxies.kill(machine)
             self.machines.destroy(machine)
             running_import.result()
-        return Outage(traffic, importer.retry_count)
+        return Outage(importer.retry_count)
 
     def replace(self, machine: str) -> None:
         self.machines.plug_in(machine)
@@ -168,17 +155,17 @@ class Campus:
         assert not replayed - expected, f"doubled or never confirmed: {list(replayed - expected)[:5]}"
 
     @contextmanager
-    def _traffic(self, interval_s: float) -> Iterator[dict[str, Traffic]]:
+    def _traffic(self) -> Iterator[None]:
         with (
-            closing(Traffic(self.book_with_form, interval_s)) as forms,
-            closing(Traffic(self.book_with_token, interval_s)) as api_calls,
-            closing(Traffic(self.read_feed, interval_s)) as feed_reads,
+            closing(Traffic(self.book_with_form, CALL_EVERY_S)) as forms,
+            closing(Traffic(self.book_with_token, CALL_EVERY_S)) as api_calls,
+            closing(Traffic(self.read_feed, CALL_EVERY_S)) as feed_reads,
         ):
-            traffic = {"coordinator": forms, "token": api_calls, "feed": feed_reads}
-            for users in traffic.values():
+            traffic = forms, api_calls, feed_reads
+            for users in traffic:
                 users.wait_for_new_calls()
-            yield traffic
-            for users in traffic.values():
+            yield
+            for users in traffic:
                 users.wait_for_new_calls()
 
     def _install(self) -> None:
@@ -231,6 +218,6 @@ def _survivor_of(lost_machine: str) -> str:
 
 
 @contextmanager
-def campus_in(root: Path, profile: str = "slow") -> Iterator[Campus]:
-    with machines_in(root, profile) as machines, closing(Proxies(machines, root / "nginx")) as proxies:
+def campus_in(root: Path) -> Iterator[Campus]:
+    with machines_in(root) as machines, closing(Proxies(machines, root / "nginx")) as proxies:
         yield Campus(machines, proxies)

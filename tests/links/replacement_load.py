@@ -18,11 +18,10 @@ BOOK_EVERY_S = 0.25
 
 
 class Replacement(NamedTuple):
-    """The home directory of the destroyed machine, the programs whose booking was confirmed, and the calls."""
+    """The home directory of the destroyed machine, and the programs whose booking was confirmed."""
 
     old_home: Path
     confirmed: list[str]
-    traffic: Traffic
 
 
 def book_on(machines: Machines, machine: str, token: str, program: str, hours: str) -> bool:
@@ -72,4 +71,4 @@ def replace_under_load(machines: Machines, lost: str, token: str) -> Replacement
         machines.follow(replacement_of(lost, survivor))
         machines.run(survivor, "aulario status --wait")
         traffic.wait_for_new_calls()
-    return Replacement(old_home, confirmed, traffic)
+    return Replacement(old_home, confirmed)
