@@ -20,7 +20,7 @@ from ops.log.reader import (
 )
 from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, find_receipts_beyond_log
 from projections.chat.checker import MembershipChecker
-from projections.rooms.audit.checker import Seen, audit_rooms
+from projections.rooms.audit.checker import ERASURE_HINT, Seen, audit_rooms
 
 
 def find_rule_violations(
@@ -110,6 +110,16 @@ def check_logs(
         **({"warnings": warnings} if warnings else {}),
         **({} if results is None else {"receipts": receipts}),
     }
+
+
+def erasure_may_explain(findings: dict[str, Any]) -> bool:
+    """Return whether an audit failed only because of receipt hashes that a logged erasure may have changed."""
+    if "differ_at_seq" in findings or any(log["violations"] for log in findings["logs"]):
+        return False
+    if any(comparison["contradiction"] for comparison in findings.get("checkpoints", ())):
+        return False
+    violations = findings["receipts"]["violations"] if "receipts" in findings else []
+    return bool(violations) and all(violation.endswith(ERASURE_HINT) for violation in violations)
 
 
 def _log_findings(path: Path, end: int, violations: Iterable[BrokenRule]) -> dict[str, Any]:

@@ -26,7 +26,7 @@ from ops.config.cluster_options import load_configuration
 from ops.config.local_servers import belongs_on_this_machine, remote_host_of_unused_copy
 from ops.config.machines import ClusterMachine, machine_of_directory
 from ops.errors import INTEGRITY, UNREACHABLE, ErrorKind, OperationError
-from ops.log.audit import check_logs
+from ops.log.audit import check_logs, erasure_may_explain
 from ops.log.erasures import describe_last_erasure
 from ops.log.log_source import (
     choose_current_log,
@@ -127,7 +127,8 @@ def check(
         return findings, remote_servers
 
     findings, not_here = call_in_child_process(path_for_crash_message(data_dirs), collect_findings)
-    outcome, exit_code = ("no rule is broken", OK) if findings["ok"] else ("the logs break the rules", INTEGRITY)
+    outcome = _describe_outcome(findings)
+    exit_code = OK if findings["ok"] else INTEGRITY
     with report_outcome_if_stdout_fails(outcome, exit_code):
         if output == JSON:
             print_json(findings)
@@ -135,6 +136,17 @@ def check(
             _print_findings(findings, not_here)
     if exit_code != OK:
         raise OperationError(outcome, ErrorKind(exit_code))
+
+
+def _describe_outcome(findings: dict[str, Any]) -> str:
+    if findings["ok"]:
+        return "no rule is broken"
+    if erasure_may_explain(findings):
+        return (
+            "only receipt hashes differ, which the erasure may explain; other changes are not ruled out, "
+            "so compare a saved event digest with `aulario replay --digest --at SEQ`"
+        )
+    return "the logs break the rules"
 
 
 def _verify_hash_chains(data_dirs: Sequence[Path]) -> None:

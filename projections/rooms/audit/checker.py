@@ -48,6 +48,9 @@ from projections.rooms.upcast import record_of
 VIOLATIONS_MAX = 1_000
 """The check stops after this many violations."""
 
+ERASURE_HINT = "may explain the hash"
+"""The end of the message for a receipt that differs only in its hash, in a log that an erasure rewrote."""
+
 _TRANSACTION_EVENTS = frozenset(
     {
         events.Reserved,
@@ -665,7 +668,7 @@ class RoomsChecker:
             message = f"{claim}, but the log has another hash; the checked contents match"
             # The log does not record when an order was carried out, so it may also explain a receipt after the order.
             if self._last_erasure_seq:
-                message += f", and erasure order {self._last_erasure_seq} may explain the hash"
+                message += f", and erasure order {self._last_erasure_seq} {ERASURE_HINT}"
             self._report_violation("receipt", message)
 
     def _report_violation(self, rule: str, message: str) -> None:
