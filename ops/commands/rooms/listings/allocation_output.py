@@ -36,6 +36,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.booking import Booking, BookingStep
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, MOVED, Allocation, AllocationChange
+from projections.rooms.queries.regrouped_classes import RegroupedClasses
 from projections.rooms.queries.request_schedules import (
     Schedule,
     past_placements_of,
@@ -144,6 +145,7 @@ def print_changes(
     rows = []
     extra_fields = []
     optional_columns = dict.fromkeys(_CHANGE_DETAILS)
+    regrouped_classes = RegroupedClasses(history)
     for change in changes:
         booking = history.booking_by_number(change.allocation.request)
         seqs = seqs_by_request.get(booking.number, [change.changed_seq])
@@ -151,7 +153,7 @@ def print_changes(
         person = history.person(change.changed_seq)
         fields = _descriptive_fields(change.allocation, output)
         if output == TABLE:
-            rows.append(_change_row(change, step))
+            rows.append(_change_row(change, step, regrouped_classes.kinds_of(change)))
             if others := _other_authors(booking, seqs, person or change.changed_by):
                 fields[_OTHERS] = ", ".join(others)
                 # A narrow terminal must not name the other authors while it hides the main one.
@@ -334,14 +336,17 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
     }
 
 
-def _change_row(change: AllocationChange, step: BookingStep) -> dict[str, Any]:
+def _change_row(change: AllocationChange, step: BookingStep, regroupings: Sequence[str]) -> dict[str, Any]:
     from ops.text.timeline import step_in_words  # slow to import, and needed only for changes
 
     # The author moved the booking, and a narrow terminal shows only the first phrases.
     phrases = step_in_words(step, get_translations("en"), moves_first=change.change == MOVED)
+    what = "; ".join(phrases)
+    if regroupings:  # otherwise, the row reads as if a class had been cancelled or created
+        what = f"class {' and '.join(regroupings)}: {what}"
     return _owner_cells(change.allocation) | {
         "change": change.change,
-        "what": "; ".join(phrases),
+        "what": what,
         "changed": format_timestamp(change.changed),
         "by": change.changed_by,
         "reason": change.change_reason,
