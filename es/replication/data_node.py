@@ -20,8 +20,10 @@ from es.replication.messages import (
     NO_LEASE_SUFFIX,
     Beacon,
     CompareAndSwap,
+    Heartbeat,
     Member,
     Message,
+    Prevote,
     RebuildChallenge,
     Register,
     pack,
@@ -33,6 +35,7 @@ from es.replication.metadata_keys import PROMISED as PROMISED
 from es.replication.metadata_keys import PROPOSED as PROPOSED
 from es.replication.metadata_keys import REGISTER as REGISTER
 from es.replication.timing import Timing
+from es.replication.witness_replies import OutstandingRequests
 
 NodeWhy: TypeAlias = Literal[
     "acknowledged a beacon of the future",
@@ -120,6 +123,7 @@ class DataNode:
         self.last_ts_us = self.chain.head.ts_us
         self.beacon_ts_us = 0
         self.witness_said_us: int | None = None
+        self.witness_requests = OutstandingRequests()
         self.out: list[Effect] = []
         """The effects that the caller has yet to receive."""
         self.ignored: Counter[str] = Counter()
@@ -176,6 +180,8 @@ class DataNode:
 
     def send_to_witness(self, message: Message) -> None:
         """Send a message to the witness."""
+        if isinstance(message, Heartbeat | Prevote | CompareAndSwap):
+            self.witness_requests.add()
         self.out.append(SendMessage(WITNESS, message))
 
     def count_ignored(self, why: NodeWhy) -> None:

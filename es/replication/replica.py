@@ -545,10 +545,11 @@ class Replica:
             primary_role.cancel_handover()
             self._leave_deadline_us = self._leave_announced_epoch = None
         elif self._heartbeats.unanswered_count:
-            return  # a heartbeat's reply would be mistaken for the reply to the notice, which tests the witness's disk
+            return  # a witness that is not responding might read the notice after the handover was cancelled
         elif primary_role.heir is not None and self._leave_announced_epoch != node.epoch:
             self._leave_announced_epoch = node.epoch
-            node.send_to_witness(Leaving(node.cluster_id, node.epoch, node.me))
+            for _ in range(node.witness_requests.notices_needed):
+                node.send_to_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
     def _step_down(self, successor: str, now: ClockReading) -> None:
         """Stop acting as primary, then notify the successor, which takes over at once (R11)."""
@@ -653,10 +654,12 @@ class Replica:
             self._halt("REGISTER_CONTRADICTED", SECOND_REGISTER.format(epoch=register.epoch))
             return
         self._heartbeats.on_reply()
+        answers_notice = not node.witness_requests.match_reply()
         node.witness_said_us = registered.said_us
         self._on_register(register, now)
-        # A handover waits for a reply from the witness, without which the successor could not take over (R11).
-        if self.leading is not None and self.leading.heir is not None and self._leave_announced_epoch == node.epoch:
+        # The witness answers a notice only if its disk works. Otherwise the successor could not take over (R11).
+        is_handover_confirmed = answers_notice and self._leave_announced_epoch == node.epoch
+        if is_handover_confirmed and self.leading is not None and self.leading.heir is not None:
             self._step_down(self.leading.heir, now)
         self._continue_handover(now)
         if is_first:  # a restarted primary has waited only for this reply, and need not wait for the next tick

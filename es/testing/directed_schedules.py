@@ -439,15 +439,12 @@ DIRECTED: dict[str, str] = {
 # A primary hands over, its successor never takes over, and it leads again. Its old `Leaving` message is void (R11).
 > downgrade a
 > run 1000
-> hold Registered w -> a
-> run 120
-> pass Registered
-> run 110
 > hold Leaving a -> w
-> hold Leaving a -> b
 > leave a
 > run 10
-> release Registered
+> pass Leaving
+> hold Leaving a -> b
+> leave a
 > run 50
 > crash b
 > run 700

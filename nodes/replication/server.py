@@ -230,6 +230,7 @@ class Server:
         node = self.replica.node
         # The replica learns of finished writes only between commands, so the writer is asked instead (R9).
         if isinstance(self._peer_links, PeerLinks) and self._log_writer.current_write_us() <= node.timing.stall_us:
+            node.witness_requests.add()
             self._peer_links.send_to_peer(SendMessage(WITNESS, Heartbeat(node.cluster_id, node.epoch, node.me)))
 
     def hand_over_primary(self, now: ClockReading) -> None:

@@ -65,7 +65,7 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
     "empty server in sync after a restore": "empty server in sync after a restore",
     "answer to a lower generation": SeededSchedule(WITNESS, 83),
     "answer to a second witness": "answer to a second witness",
-    "register of the old witness adopted": SeededSchedule(WITNESS, 102),
+    "register of the old witness adopted": SeededSchedule(WITNESS, 2),
     "answer to another witness counted": SeededSchedule(WITNESS, 400),
     "rebuild without every server": SeededSchedule(WITNESS, 513),
     "answer to an adopted generation": "answer to an adopted generation",

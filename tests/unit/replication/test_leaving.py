@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from es.replication.effects import WITNESS
-from es.replication.messages import Ack, CompareAndSwap, Granted, Heartbeat, Leaving, Prevote
+from es.replication.messages import Ack, CompareAndSwap, Granted, Heartbeat, Leaving, Outdated, Prevote
 from es.replication.role_transitions import Role
+from es.replication.witness_replies import OUTSTANDING_MAX
 from es.testing.example_ledger import Credit, ReadTotal
 from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, refusal_code
 
@@ -13,6 +16,7 @@ def primary_in_sync() -> Driver:
     driver = Driver()
     driver.become_primary()
     driver.join()
+    driver.repeat_register()  # answers the first heartbeat
     return driver
 
 
@@ -55,15 +59,49 @@ def test_r11_primary_notifies_its_successor_after_stepping_down() -> None:
     assert driver.sent(Leaving, "b") == [Leaving(CLUSTER, driver.epoch, A)]
 
 
-def test_r11_reply_to_an_earlier_heartbeat_does_not_complete_the_switchover() -> None:
+def send_heartbeats(driver: Driver, count: int) -> None:
+    for _ in range(count):
+        driver.run_for(TIMING.heartbeat_us / 1_000)
+        driver.ack_beacon()
+    assert len(driver.sent(Heartbeat)) == count
+
+
+@pytest.mark.parametrize("count", [1, 2, 5])
+def test_r11_replies_to_earlier_heartbeats_do_not_complete_the_switchover(count: int) -> None:
     driver = primary_in_sync()
-    driver.tick(TIMING.heartbeat_us / 1_000)
-    assert driver.sent(Heartbeat)
+    send_heartbeats(driver, count)
     driver.collect(driver.replica.leave(driver.now))
     driver.ack_beacon()
-    driver.repeat_register()
+    for _ in range(count):
+        driver.repeat_register()
     assert driver.replica.active
     assert driver.sent(Leaving, WITNESS)
+    driver.repeat_register()
+    assert driver.replica.role is Role.FOLLOWING
+
+
+def test_r11_reply_to_a_later_heartbeat_does_not_complete_the_switchover() -> None:
+    driver = primary_in_sync()
+    driver.collect(driver.replica.leave(driver.now))
+    driver.ack_beacon()
+    driver.deliver(Outdated(CLUSTER, driver.epoch + 1))
+    assert driver.sent(Leaving, WITNESS) and driver.sent(Heartbeat)
+    driver.repeat_register()
+    assert driver.replica.active
+
+
+@pytest.mark.parametrize("lost_count", [1, 2 * OUTSTANDING_MAX])
+def test_r11_lost_heartbeats_do_not_delay_the_switchover(lost_count: int) -> None:
+    driver = primary_in_sync()
+    send_heartbeats(driver, lost_count + 1)
+    driver.repeat_register()
+    driver.collect(driver.replica.leave(driver.now))
+    driver.ack_beacon()
+    notices = driver.sent(Leaving, WITNESS)
+    assert len(notices) <= OUTSTANDING_MAX + 1
+    for _ in notices:
+        driver.repeat_register()
+    assert driver.replica.role is Role.FOLLOWING
 
 
 def test_r11_switchover_is_abandoned_without_a_successor_or_the_witness() -> None:
