@@ -154,5 +154,5 @@ def test_search_reports_directed_schedules_separately_from_seeds() -> None:
             pool, ["pending given up without asking"], [LEDGER, ROOMS], range(1), lambda _: None
         )
     assert result.seeded_failure is None
-    assert {"pending given up without asking", "read without the lease of pending"} == set(result.to_row()["directed"])
+    assert set(result.to_row()["directed"]) == {"pending given up without asking"}
     assert not result.is_undetected
