@@ -42,7 +42,7 @@ from ops.config.application_lookup import initial_principals
 from ops.config.catalog_file import configured_catalog
 from ops.config.directory import log_directory, prepare_cluster, run_directory, term_name_for_date, write_running_config
 from ops.config.time_zone import configured_zone, set_display_zone, set_logged_zone
-from ops.config.web_address import local_web_interface, web_base_url
+from ops.config.web_address import local_web_interface
 from ops.lab.scratch_directory import find_free_base_port
 from ops.web import background_priority
 from ops.web import process as web
@@ -128,13 +128,13 @@ def in_process_cluster(
         if config.faculties:
             stack.enter_context(_node(faculty, lambda: faculty.run(config, [item.id for item in config.faculties])))
         stack.enter_context(_patient_pages())
-        stack.enter_context(web_server(directory, config, local_web_interface(config)))
+        interface = local_web_interface(config)
+        stack.enter_context(web_server(directory, config, interface))
         cluster = InProcessCluster(directory, config)
         wait_for(lambda: why_cluster_not_ready(cluster.status()) is None, "a ready cluster")
         cluster.ready = cluster.status()
-        wait_for(
-            lambda: (fetch_status(web_base_url(config)) or {}).get("read", {}).get("rooms"), "pages that read the log"
-        )
+        # Until it has read both logs, the web server shows pages without waiting for the latest write.
+        wait_for(lambda: (fetch_status(interface.http) or {}).get("ready"), "a ready web server")
         yield cluster
 
 
