@@ -118,10 +118,10 @@ class TermRequests:
             request = requests.get(row.transaction_id)
             if request is None or not self._is_current(row, request):
                 continue
-            imported = request.origin.times if request.origin else request.original
-            if row.requirements.hours in (imported.hours, request.current.hours):
-                key = _section_name_key(row), request.number
-                matches[row.transaction_id] = HoursMatch(key, _have_same_requested_times(row.requirements, imported))
+            versions = request.origin.times if request.origin else request.original, request.current
+            if any(row.requirements.hours == version.hours for version in versions):
+                has_same_dates = any(_have_same_requested_times(row.requirements, version) for version in versions)
+                matches[row.transaction_id] = HoursMatch((_section_name_key(row), request.number), has_same_dates)
         return matches
 
     def match_rows(self, rows: Sequence[ImportedRequest]) -> RowMatches:
@@ -159,7 +159,7 @@ class TermRequests:
                     matched_keys.add((name, request.number))
 
         exact_tests = _was_imported_from_row, _is_identical, _has_same_values, _has_same_times
-        for test in (_has_same_named_room, _has_same_details, *exact_tests):
+        for test in (_has_same_room_and_details, _has_same_named_room, _has_same_details, *exact_tests):
             assign_matches(test, confirmed=True)
         # A finished part must not take the request of the part that follows it, as the looser tests would let it.
         for row, _, candidates in pending_rows:
@@ -282,6 +282,10 @@ def _has_same_details(row: ImportedRequest, request: TermRequest) -> bool:
     if origin is None or not _was_imported_from_row(row, request):
         return False
     return Origin.of(requirements).details == origin.details and origin.has_accounts(requirements.accounts)
+
+
+def _has_same_room_and_details(row: ImportedRequest, request: TermRequest) -> bool:
+    return _has_same_named_room(row, request) and _has_same_details(row, request)
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
