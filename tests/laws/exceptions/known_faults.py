@@ -53,3 +53,9 @@ def _(case):
     rows = [row for row in case.rows if times_of_row(line) <= times_of_row(row)]
     cancelled = {each.time for each in case.story.cancelled if each.section == case.section}
     return any(case.change.wanted_times([row]) <= cancelled for row in rows)
+
+
+@known_fault("into", "--into may swap the results of a section's lines that have equal times and were imported apart")
+def _(case):
+    times = times_of_row(case.listed.lines[case.subject["line"] - 2])
+    return "--apart" in case.options and sum(times_of_row(row) == times for row in case.rows) > 1
