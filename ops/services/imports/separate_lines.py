@@ -20,7 +20,7 @@ class RowWithLines(NamedTuple):
     lines: Sequence[SourceRow]
 
 
-def divide_like_bookings(
+def choose_readings(
     combined: RequestImport, read_apart: Callable[[], RequestImport], requests: TermRequests
 ) -> list[RowWithLines]:
     """Return the rows of `combined`, and the parts of a row in its place if they have their own bookings."""

@@ -16,7 +16,7 @@ from ops.lists.tables.columns import format_columns_option
 from ops.lists.tables.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.services.imports.list_reader import ReadOptions
 from ops.services.imports.row_matching import TermRequest, TermRequests
-from ops.services.imports.separate_lines import RowWithLines, divide_like_bookings
+from ops.services.imports.separate_lines import RowWithLines, choose_readings
 from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.formatting import printable_text
 from ops.text.meeting_times import hours_in_words
@@ -103,9 +103,9 @@ def _parse_as_imported(
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
             imported = read(None)
             if imported.requests and not imported.unknown_faculties:
-                return imported, divide_like_bookings(imported, lambda: read(None, apart=True), requests)
+                return imported, choose_readings(imported, lambda: read(None, apart=True), requests)
     imported = read(faculty_id)
-    return imported, divide_like_bookings(imported, lambda: read(faculty_id, apart=True), requests)
+    return imported, choose_readings(imported, lambda: read(faculty_id, apart=True), requests)
 
 
 def _escape_csv_text(text: str) -> str:
