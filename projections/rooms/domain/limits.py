@@ -57,6 +57,9 @@ WEEKS_MAX: Final = 53
 EXAM_WEEKS_MAX: Final = 3
 """A request for at most this many weeks is taken for an exam or another event, not for a section's classes."""
 
+TEST_WEEKS_MAX: Final = 6
+"""An imported exam that gains dates remains one up to this many weeks, as a course's series of tests does."""
+
 WEEK_TEXTS_MAX: Final = 10
 """Maximum number of week ranges in a request, enough for every second week of a 20-week term."""
 
