@@ -69,8 +69,13 @@ class MeetingEdits:
         pairs = self._pair_within_weeks(self.added, self.removed)
         return pairs | pair_meetings(self.added.difference(pairs), self.removed.difference(pairs.values()))
 
-    def are_new_times(self, imported: Requirements, current: Requirements, listed: Meetings) -> bool:
+    def are_new_times(
+        self, imported: Requirements, current: Requirements, listed: Meetings, *, is_event: bool = False
+    ) -> bool:
         """Return whether the booking as a whole got other times, which cannot merge with the `listed` meetings."""
+        if is_event and self.added and not self.removed:  # an exam may have been postponed from a date that is over
+            past = self.meetings_of(imported) - booked_meetings(current.times, self.calendar)
+            return not past <= listed
         if not (self.added and self.removed):
             return False
         if is_short_event(imported) and is_short_event(current):

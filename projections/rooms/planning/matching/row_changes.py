@@ -122,7 +122,9 @@ class RowDifferences:
         if is_booked_by_date(current):
             edits = MeetingEdits.between(imported, current, self._term.calendar, self._effective_from)
             meetings = edits.meetings_of(row.origin.times) if edits and row else frozenset()
-            return None if edits is None or edits.are_new_times(imported, current, meetings) else edits
+            if edits is None or edits.are_new_times(imported, current, meetings, is_event=not booking.was_weekly):
+                return None
+            return edits
         if row is None or self._differing_times(stated_times(current), imported, booking):
             return None
         # Rows for single dates can arrive as weeks. The series then becomes a list, if it has a moved meeting.
